@@ -21,9 +21,7 @@ use std::rc::Rc;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{self, Children};
-use multigres_crds::revision::{FIRST, Feature};
 use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy};
-use multigres_crds::with_child_type;
 use multigres_webhooks::knowledge::impact::{self, Impact, Plan, Severity};
 use multigres_webhooks::knowledge::lookup::{Lookup, Offline};
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
@@ -193,7 +191,7 @@ impl ImpactCalculator {
         let Changes { before, after, served } = changes;
         let (parameters, reloads) = settings::changed(&before, &after, [old, new]);
         let reasons =
-            Reasons { revision: revision(&before, new), parameters, outages: outages(&before, &after) };
+            Reasons { parameters, outages: outages(&before, &after) };
         let mut consequences = release::released(&before, new);
         consequences.extend(reloads);
         consequences.extend(roots::departures(&served, &after, new));
@@ -214,19 +212,9 @@ impl ImpactCalculator {
     }
 }
 
-/// Describes the change of `workloadRevision`, if there is one.
-fn revision(before: &Children, new: &MultigresCluster) -> Option<String> {
-    let mut settings = ChildKind::ALL.into_iter().filter_map(
-        |kind| with_child_type!(kind, K => before.all::<K>().next().map(|child| &child.spec.pods)),
-    );
-    let (old, new) = (settings.next()?.revision(), new.spec.workload_revision.unwrap_or(FIRST));
-    (old != new).then(|| format!("workloadRevision {old} → {new}"))
-}
-
 /// Changes that explain why templates differ.
 #[derive(Default)]
 struct Reasons {
-    revision: Option<String>,
     /// Changed parameters of PostgreSQL.
     parameters: BTreeMap<ShardName, String>,
     /// See [`outages`].
@@ -241,7 +229,7 @@ fn outages(before: &Children, after: &Children) -> BTreeMap<Part, &'static str> 
     for shard in after.shards.iter().chain(singles).map(|shard| &shard.spec) {
         let effect = match shard.voting_pools().map(|pool| pool.replicas).sum::<i32>() {
             1 if shard.durability_policy.is_single() => "the database stops while its only instance restarts",
-            2 if shard.pods.has(Feature::PairRollouts) => "writes wait while one of its two voters restarts",
+            2 => "writes wait while one of its two voters restarts",
             _ => continue,
         };
         for pool in shard.voting_pools() {
@@ -313,11 +301,12 @@ fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence
         let difference = compared.entry([Rc::as_ptr(old), Rc::as_ptr(new)]).or_insert_with(|| {
             (pods > 0 && !is_same_template(old, new)).then(|| reason(old, new, part.shard(), reasons))
         });
-        let Some(why) = difference.as_ref() else { continue };
+        let is_upgraded = pods > 0 && before.has_earlier_template && !after.has_earlier_template;
+        let Some(why) = difference.as_deref().or(is_upgraded.then_some("a newer operator")) else { continue };
         if let Some(shard) = part.shard().filter(|_| before.is_of_unit() != after.is_of_unit()) {
             *moves.entry(shard).or_default() += pods;
         } else if let Some(shard) = part.shard() {
-            shards.entry(shard).or_insert_with(|| (0, why.clone())).0 += pods;
+            shards.entry(shard).or_insert_with(|| (0, why.to_owned())).0 += pods;
             if let Some(effect) = reasons.outages.get(part) {
                 lines.push((Disruption::InstancesRestarted, format!("{shard}: {effect}")));
             }
@@ -359,9 +348,6 @@ fn reason(old: &Manifest, new: &Manifest, shard: Option<&ShardName>, reasons: &R
     }
     if old.template_annotation(RESTARTED_AT) != new.template_annotation(RESTARTED_AT) {
         return "restartedAt".to_owned();
-    }
-    if let Some(revision) = &reasons.revision {
-        return revision.clone();
     }
     for (port, setting) in [(READS, "reads"), (METRICS_PORT, "observability")] {
         if old.has_port(port) != new.has_port(port) {

@@ -3,8 +3,10 @@
 //! A child has its format in `pods.workloadRevision`, and a cluster in `status.format`. A child of an earlier format
 //! keeps its spec and its pod templates until the upgrade of its cluster begins.
 
+mod steps;
 mod stored;
 
+pub use self::steps::{CHOOSE_DATABASE, privileged_roles, shares_gateways, step_for_backups, step_for_roles};
 pub use self::stored::{behind_own_gateways, former_values};
 use crate::kind::ChildKind;
 use crate::v1alpha1::{MultigresCluster, PodSettings};
@@ -15,7 +17,8 @@ pub const FORMAT: i32 = 10;
 /// The first format in which a kind has today's pod templates.
 const fn templates_since(kind: ChildKind) -> i32 {
     match kind {
-        ChildKind::MultiAdmin | ChildKind::MultiCell => 7,
+        ChildKind::MultiAdmin => 6,
+        ChildKind::MultiCell => 7,
         ChildKind::TopoServer | ChildKind::MultiOrch | ChildKind::MultiShard => 9,
     }
 }

@@ -62,6 +62,12 @@ pub enum Reason {
     AwaitingRollout,
     /// A change or the renewal of a certificate waits for one of `spec.changes.windows`. The message says when it begins.
     AwaitingWindow,
+    /// The rollout after an upgrade of the operator waits for a step that only a person can take. The message names it.
+    UpgradeBlocked,
+    /// The rollout after an upgrade of the operator waits for the annotation in the message.
+    AwaitingApproval,
+    /// The rollout after an upgrade of the operator waits for that of another cluster, or until this one is available.
+    AwaitingTurn,
     /// A change waits while the operator tests its new PostgreSQL image on a restored backup.
     Rehearsing,
     /// A new PostgreSQL image has failed its test on a restored backup, or cannot be tested, so no instance gets it.
@@ -137,8 +143,6 @@ pub enum Reason {
     TopologyOutOfSpace,
     /// etcd has lost its quorum, so the topology can be neither read nor written.
     TopologyQuorumLost,
-    /// A member of etcd does not start, and seems to have lost its volume.
-    TopologyMemberLost,
     /// A member of etcd is being added or removed, because it lost its volume or because their number changes.
     ReplacingMember,
     /// Backups are taken as scheduled, and WAL is archived.
@@ -301,7 +305,6 @@ impl Reason {
                 | Self::TopologyInvalid
                 | Self::TopologyOutOfSpace
                 | Self::TopologyQuorumLost
-                | Self::TopologyMemberLost
                 | Self::RestoreFailed
                 | Self::ImportFailed
                 | Self::ExtensionUnavailable

@@ -7,7 +7,7 @@ use multigres_crds::labels;
 use multigres_crds::v1alpha1::Retention;
 use serde_json::{Value, json};
 
-use super::{Applier, ApplyError, MANAGER, Version, is_gone, raw};
+use super::{Applier, ApplyError, MANAGER, Version, is_gone, patch_params, raw};
 use crate::build::Manifest;
 use crate::observe::{ObjectKey, Observed};
 
@@ -65,6 +65,19 @@ impl Applier {
             live = self.merge(&api, key, purpose, json!({ "spec": fields })).await?;
         }
         Ok(Some(Version::of(&live)))
+    }
+
+    /// Merges fields into a user's object, and returns it. Like defaults, they have no field manager, with which a later
+    /// server-side apply would conflict.
+    pub async fn add_defaults(
+        &self,
+        resource: &ApiResource,
+        key: &ObjectKey,
+        patch: Value,
+    ) -> Result<Value, ApplyError> {
+        let api = self.api(resource, &key.namespace);
+        let stored = self.call(key, api.patch(&key.name, &patch_params(), &Patch::Merge(patch))).await?;
+        self.disown_updates(&api, key, raw(stored)).await
     }
 
     /// Gives a Service the labels and the selector of a manifest, in one request.

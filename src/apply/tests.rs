@@ -26,6 +26,7 @@ fn owner() -> OwnerReference {
 /// A Deployment with this label in its selector, which is immutable.
 fn deployment(app: &str) -> Manifest {
     Manifest {
+        keeps_pods: false,
         resource: ApiResource::erase::<Deployment>(&()),
         namespace: "n".into(),
         name: "d".into(),

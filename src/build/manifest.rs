@@ -22,6 +22,8 @@ pub struct Manifest {
     pub name: String,
     /// Ownership of the object by the child that it was built from.
     pub ownership: Ownership,
+    /// True if an existing object keeps what its pods run with: the pod template, or the files of a ConfigMap.
+    pub keeps_pods: bool,
     /// `apiVersion`, `kind`, `metadata` and content. No status, no owner references, no nulls. Copies share it,
     /// because each reconciliation copies all manifests and changes few.
     pub body: Arc<Value>,
@@ -62,6 +64,7 @@ impl Manifest {
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             ownership: Ownership::Controlled,
+            keeps_pods: false,
             resource,
             body,
         }

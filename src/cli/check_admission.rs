@@ -40,7 +40,7 @@ pub async fn run(args: &Args) -> Exit {
     let answer = clusters.create(&dry_run, &crate::yaml::read(CLUSTER)?).await;
     let admitted = answer.context("a small cluster cannot be created")?;
     // The mutating webhook sets this field for every new cluster.
-    if admitted.spec.workload_revision.is_none() {
+    if admitted.spec.global_topo_server.managed.is_none() {
         bail!(
             "clusters in namespace {} bypass admission: let the operator watch the namespace, and remove its \
              label multigres.com/admission",

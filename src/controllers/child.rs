@@ -14,6 +14,7 @@ pub mod startup_secrets;
 pub mod tenant;
 pub mod termination;
 pub mod topology;
+pub mod upgrade;
 pub mod volumes;
 pub mod wanted;
 pub mod window;
@@ -29,7 +30,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::core::NamespaceResourceScope;
 use kube::{Client, Resource};
 use multigres_crds::resolve::ChildType;
-use multigres_crds::v1alpha1::{PodSettings, ReadSecret, TopologyReference};
+use multigres_crds::v1alpha1::{ReadSecret, TopologyReference};
 use multigres_planner::{Moment, Reason};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -70,9 +71,6 @@ pub trait Child:
     type Findings: Default + Send + Sync;
     /// The state that only this kind's controller keeps.
     type Memory: Send + Sync + 'static;
-
-    /// Settings that all pods of the cluster share.
-    fn pods(&self) -> &PodSettings;
 
     /// True if the child is paused, so that the operator writes nothing.
     fn paused(&self) -> bool;
@@ -213,10 +211,6 @@ macro_rules! own_fields {
         type Status = $status;
         type Findings = $findings;
         type Memory = $memory;
-
-        fn pods(&self) -> &multigres_crds::v1alpha1::PodSettings {
-            &self.spec.pods
-        }
 
         fn paused(&self) -> bool {
             self.spec.paused

@@ -9,6 +9,7 @@ mod leading_shard;
 mod series;
 mod shared_gateways;
 mod stalled;
+mod upgrade;
 mod volumes;
 mod window;
 
@@ -50,6 +51,7 @@ pub struct Memory {
     bring_ups: PerObject<()>,
     /// The time at which the certificate of the components of each cluster expires, for metrics.
     pub certificate_expiry: PerObject<SystemTime>,
+    turn: upgrade::Turn,
 }
 
 /// The state about one cluster.
@@ -69,6 +71,7 @@ impl Memory {
             clusters: PerObject::new(memories, "clusters"),
             bring_ups: PerObject::new(memories, "bring-ups"),
             certificate_expiry: PerObject::new(memories, "internal expiry"),
+            turn: upgrade::Turn::default(),
         }
     }
 
@@ -97,12 +100,16 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
         // Garbage collection deletes the children, also without the operator.
         return Ok(None);
     }
+    let (cluster, unmigrated) = match upgrade::migrate(&cluster, &cx).await {
+        Some((migrated, trouble)) => (Arc::new(migrated), trouble),
+        None => (cluster, None),
+    };
     let mut children = resolve::children(&cluster);
     let bring_up_ends =
         if paused(&cluster) { None } else { bring_up::limit_to_one_cell(&cluster, &cx, &mut children).await };
     leading_shard::keep(&cx, &mut children.shards);
     let kept = kept_parts::keep(&cluster, &cx.stores, &mut children);
-    let changes = window::hold(&cluster, &cx, &mut children);
+    let (changes, upgrade) = upgrade::hold(&cluster, &cx, &mut children).await;
     let unsecured = volumes::defer_delete(&cx, &mut children.shards).await;
     let mut manifests = build::manifests(&children);
     manifests.extend(build::pod_monitor(&cluster));
@@ -135,12 +142,15 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
     view.troubles.extend(sharing.trouble);
     let window_opens =
         window::opens_in(changes.as_ref(), cx.clock.now().0).map(|left| left.min(RESYNC_INTERVAL));
-    view.changes = changes;
+    // No watch of the cluster reports its turn, its approval or its last backup.
+    let upgrade_poll = upgrade.is_some().then_some(POLL_INTERVAL);
+    (view.changes, view.upgrade, view.is_unmigrated) = (changes, upgrade, unmigrated.is_some());
+    view.troubles.extend(unmigrated);
     let status_delay = write_status(&cluster, &cx, &view).await?;
     // Changes of an external etcd trigger no reconciliation, so it is polled.
     let external_poll = (!view.topology_managed).then_some(POLL_INTERVAL);
     let cache_poll = cache_poll(&applied.uncached);
-    let polls = [external_poll, bring_up_ends, sharing.next_poll, window_opens, status_delay, cache_poll];
+    let polls = [external_poll, bring_up_ends, sharing.next_poll, window_opens, upgrade_poll, status_delay, cache_poll];
     let next_poll = polls.into_iter().flatten().min();
     Ok(Some(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll)))
 }
@@ -337,8 +347,7 @@ async fn view(
         missing: missing.map(|key| ChildReference { kind: key.kind.into(), name: key.name.into() }).collect(),
         troubles: troubles.iter().cloned().chain(out_of_space).collect(),
         paused: paused(cluster),
-        changes: None,
-        upgrade: None,
+        ..ClusterView::default()
     }
 }
 

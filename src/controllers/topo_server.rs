@@ -55,7 +55,7 @@ impl Child for TopoServer {
             let spec = TopoServerSpec { replicas: seen.size, ..self.spec.clone() };
             pass.wanted.manifests = Self { spec, ..self.clone() }.build(&cx.environment);
         }
-        if self.spec.replaces_members() && seen.size > 1 && seen.formed {
+        if seen.size > 1 && seen.formed {
             // The settings keep members without data out until they may join.
             let peers = build::peers(self, &cx.environment, seen.size);
             let members = seen.state.as_ref().map(|state| state.members.as_slice());
@@ -74,7 +74,7 @@ impl Child for TopoServer {
             pass.result.troubles.extend(execute_step(self, cx, &seen).await.err());
         }
         let out_of_space = seen.state.as_ref().is_some_and(|state| state.out_of_space);
-        let mut report = status::report(self, cx, &seen);
+        let mut report = status::report(self, &seen);
         nodes::keep_up(self, cx, &seen, !pass.has_failed(), &mut report).await;
         (Findings { formed: seen.formed, members: seen.members, ready: seen.ready, out_of_space }, report)
     }

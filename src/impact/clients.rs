@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashMap};
 
 use multigres_crds::defaults::GATEWAY_SERVICE_PORT;
 use multigres_crds::resolve::{Children, MAX_CONNECTIONS, pooled_connections, reads_port};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     Connection, DatabaseRole, Gateway, GatewayService, IpFamilyPolicy, MultiCellSpec, MultiShard,
     MultiShardSpec, NetworkPolicySettings, RoleAccess, ServiceType,
@@ -37,9 +36,8 @@ pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
         let Some(new) = after.iter().find(|new| new.spec.database == old.spec.database) else { continue };
         let (old, new) = (&old.spec, &new.spec);
         revoked.extend(roles(old, new).into_iter().map(|line| (Disruption::Revoked, line)));
-        let sessions = if new.pods.has(Feature::Reload) { "; open sessions stay" } else { "" };
         let rules =
-            (old.pg_hba != new.pg_hba).then(|| format!("pgHba: other rules decide who can log in{sessions}"));
+            (old.pg_hba != new.pg_hba).then(|| "pgHba: other rules decide who can log in; open sessions stay".to_owned());
         let changes = secrets(old, new).into_iter().chain(services(old, new)).chain(rules);
         lines.extend(changes.map(|change| format!("database {:?}: {change}", new.database)));
     }

@@ -8,11 +8,11 @@ use kube::ResourceExt;
 use kube::core::object::HasSpec;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::Component;
-use multigres_crds::resolve::{Children, section_is_managed};
+use multigres_crds::resolve::{ChildType, Children, section_is_managed};
 use multigres_crds::v1alpha1::{
     MultiCell, MultiOrch, MultiShard, MultiShardSpec, MultigresCluster, TopologyReference, Unit,
 };
-use multigres_crds::{defaults, labels, names, with_child_type};
+use multigres_crds::{defaults, labels, migration, names, with_child_type};
 use strum::IntoEnumIterator;
 
 use crate::build::{Build, Environment, Manifest};
@@ -151,6 +151,8 @@ pub struct Built {
     section: ChildKind,
     /// The object.
     pub manifest: Rc<Manifest>,
+    /// True if its pods run with the template of an earlier release, and not with that of `manifest`.
+    pub has_earlier_template: bool,
 }
 
 impl Built {
@@ -208,8 +210,10 @@ pub fn parts(mut children: Children, environment: &Environment) -> Parts {
         with_child_type!(kind, K => for child in children.all::<K>() {
             // The etcd of a cell belongs to the section of the cells.
             let section = if child.labels().contains_key(labels::CELL) { ChildKind::MultiCell } else { kind };
+            let has_earlier_template = migration::has_earlier_templates(kind, &child.spec.pods);
             for manifest in child.workloads(environment) {
-                parts.extend(Part::of(&manifest).map(|part| (part, Built { section, manifest: manifest.into() })));
+                let part = Part::of(&manifest);
+                parts.extend(part.map(|part| (part, Built { section, manifest: manifest.into(), has_earlier_template })));
             }
         });
     }
@@ -218,7 +222,7 @@ pub fn parts(mut children: Children, environment: &Environment) -> Parts {
 
 /// Adds the parts of children that belong to a shard. A cluster may have thousands, most of which differ only in their
 /// names and roots. So they come without these, and equal ones are built only once.
-fn add_shared<K: Build + HasSpec<Spec: PartialEq>>(
+fn add_shared<K: Build + ChildType + HasSpec<Spec: PartialEq>>(
     parts: &mut Parts,
     section: ChildKind,
     children: impl Iterator<Item = (ShardName, K)>,
@@ -227,6 +231,7 @@ fn add_shared<K: Build + HasSpec<Spec: PartialEq>>(
     type Objects = Vec<(Part, Rc<Manifest>)>;
     let mut known: Vec<(K, Objects)> = Vec::new();
     for (shard, child) in children {
+        let has_earlier_template = migration::has_earlier_templates(K::CHILD_KIND, child.pods());
         let age = known.iter().rev().take(RECENT).position(|(other, _)| other.spec() == child.spec());
         if age.is_none() {
             let built = child.workloads(environment).into_iter();
@@ -236,7 +241,7 @@ fn add_shared<K: Build + HasSpec<Spec: PartialEq>>(
             ));
         }
         for (part, manifest) in &known[known.len() - 1 - age.unwrap_or(0)].1 {
-            parts.insert(part.in_shard(shard.clone()), Built { section, manifest: Rc::clone(manifest) });
+            parts.insert(part.in_shard(shard.clone()), Built { section, manifest: Rc::clone(manifest), has_earlier_template });
         }
     }
 }

@@ -105,14 +105,15 @@ fn outcome(
     (calculator.all(changes, old, new), lost_slots)
 }
 
-/// True if the awaited window is open or about to open, or if only a running rehearsal is awaited. The children may then
-/// change at any moment.
+/// True if the awaited window is open or about to open, or if only a running rehearsal or the turn of an upgrade is awaited.
+/// The children may then change at any moment.
 fn is_due(cluster: &MultigresCluster, lookup: &dyn Lookup) -> bool {
     let (Known::Yes(now), Some(status)) = (lookup.now(), &cluster.status) else { return false };
     match status.changes.as_ref().and_then(|changes| changes.next_window.as_ref()) {
         Some(start) => start.0.duration_since(now) < SignedDuration::from_mins(1),
-        None => condition(&status.conditions, CHANGES_WAITING)
-            .is_some_and(|waiting| waiting.reason == Reason::Rehearsing.as_str()),
+        None => condition(&status.conditions, CHANGES_WAITING).is_some_and(|waiting| {
+            [Reason::Rehearsing, Reason::AwaitingTurn].iter().any(|reason| waiting.reason == reason.as_str())
+        }),
     }
 }
 

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use multigres_crds::kind::ChildKind;
+use multigres_crds::migration;
 use multigres_crds::resolve::{Children, written_parameter};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, MultigresCluster, ShardPool, StringMap};
 use multigres_webhooks::report::shorten;
 
@@ -26,7 +27,7 @@ pub fn changed(
     for new in after.shards.iter().map(|shard| &shard.spec) {
         let name = ShardName::of(new);
         let Some(old) = old_specs.get(&name) else { continue };
-        let can_reload = old.pods.has(Feature::Reload) && new.pods.has(Feature::Reload);
+        let can_reload = !migration::has_earlier_templates(ChildKind::MultiShard, &old.pods);
         let names: BTreeSet<&String> = old.parameters.keys().chain(new.parameters.keys()).collect();
         let mut names: Vec<_> =
             names.into_iter().filter(|it| old.parameters.get(*it) != new.parameters.get(*it)).collect();

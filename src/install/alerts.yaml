@@ -78,6 +78,20 @@
     Writes wait for a second copy. If the last volume is lost, so are the commits that are not archived: about five
     minutes of them, or more if the archive fails.
 
+- name: MultigresUpgradeWaiting
+  severity: warning
+  expr: |-
+    max by (namespace, cluster) (
+      multigres_operator_cluster_condition{type="ChangesWaiting", reason=~"UpgradeBlocked|AwaitingApproval|AwaitingTurn"})
+  for: 6h
+  summary: Cluster "NAMESPACE/CLUSTER" has waited for hours for the pods of the new operator
+  command: kubectl multigres status --namespace NAMESPACE CLUSTER
+  action: |-
+    Take the step that the condition `ChangesWaiting` names. If it names another cluster, find out why the rollout of that
+    one does not end.
+  risk: |-
+    The pods lack the fixes of the new version, and other changes of the cluster wait too. Failovers, drains and backups work.
+
 - name: MultigresDependsOnOneNode
   severity: warning
   expr: multigres_operator_cluster_condition{type="DependsOnOneNode", status="True"} == 1
@@ -270,8 +284,7 @@
     PasswordMissing:
       action: |-
         Restore the named Secret from your own copy. Without a copy,
-        [set a new password](disasters.md#the-secrets-are-lost-too), which needs `workloadRevision` 8. Until then, drain
-        no node and delete no pod.
+        [set a new password](disasters.md#the-secrets-are-lost-too). Until then, drain no node and delete no pod.
       risk: |-
         No new pod of this database can start, so **each drain or deleted pod takes an instance away**, until writes stop.
     PasswordMismatch:
@@ -359,12 +372,6 @@
         [start a new etcd](troubleshooting.md#etcd-has-lost-members), which loses no data of the databases.
       risk: |-
         **No failover happens** without the global etcd. Without the etcd of a cell, its instances cannot be looked up.
-    TopologyMemberLost:
-      action: |-
-        If the named member has lost its volume, [raise `workloadRevision`](revisions.md) to the value in the message. The
-        operator then replaces the member.
-      risk: |-
-        etcd tolerates one failure less. With three members, the next one ends its quorum, and then no failover happens.
     CopyFailed:
       action: |-
         Delete no other volume. Run `kubectl logs` for the container `copy-data` of the named pod, and
@@ -381,8 +388,7 @@
         `keyPrefix`, or delete it if the other has replaced it.
       risk: |-
         **This cluster takes no backups and archives no WAL, so new writes cannot be restored, and WAL fills the data
-        volume.** After a takeover, it refuses clients. Before `workloadRevision` 8, it goes on archiving, so do not rely
-        on a restore from the shared repository.
+        volume.** After a takeover, it refuses clients.
     RestoreFailed:
       action: |-
         [Look up the message](restore.md#when-a-restore-fails). Correct `restoreFrom`, or remove the cause and delete the

@@ -168,8 +168,10 @@ fn namespaced_rules() -> Vec<Value> {
     let kinds = [written.clone(), children.clone()].concat();
     let subresource = |name: &str| kinds.iter().map(|kind| format!("{kind}/{name}")).collect::<Vec<_>>();
     vec![
-        // People write these kinds. The operator writes only their status.
+        // People write these kinds.
         rule(GROUP, &written, WATCH),
+        // After an upgrade, a migration writes former values into the spec once.
+        rule(GROUP, &[Kind::Cluster.plural()], &["patch"]),
         // Schedules create backups, and delete old ones.
         rule(GROUP, &[Kind::Backup.plural()], &["get", "create", "delete"]),
         rule(GROUP, &children, KEEP),

@@ -42,6 +42,8 @@ pub struct ClusterView {
     pub changes: Option<ChangesStatus>,
     /// The rollout that follows an upgrade of the operator.
     pub upgrade: Option<UpgradeStatus>,
+    /// True if the former values could not be written into the spec.
+    pub is_unmigrated: bool,
 }
 
 /// Reported state of one child of any kind.
@@ -108,7 +110,7 @@ pub fn cluster_status(view: &ClusterView) -> (MultigresClusterStatus, Vec<Condit
         children: references(children),
         changes: view.changes.clone(),
         upgrade: view.upgrade.clone(),
-        format: Some(migration::FORMAT),
+        format: (!view.is_unmigrated).then_some(migration::FORMAT),
     };
     (status, conditions)
 }

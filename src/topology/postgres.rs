@@ -95,7 +95,7 @@ impl Access {
 
     /// Ends sessions of direct clients that have taken the reserved connections of an instance. Returns their number.
     pub async fn free_reserve(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<u32, Error> {
-        let pooler = self.pooler_of(shard, pooler).await?;
+        let pooler = self.pooler(pooler).await?;
         Ok(sql::ask(&pooler, include_str!("postgres/free_reserve.sql")).await?.parse().unwrap_or_default())
     }
 

@@ -19,7 +19,7 @@ pub struct Pooler {
     ip: Option<IpAddr>,
     /// None if it does not use TLS.
     tls: Option<ComponentTls>,
-    /// True if the poolers of its shard are known to get a role of their own. An older pod may still lack it.
+    /// True if its pod gives it a role of its own. Data of an earlier release may still lack that role.
     pub has_own_role: bool,
 }
 
@@ -27,12 +27,8 @@ impl Pooler {
     /// A pooler, if it belongs to the tenant.
     pub fn of_tenant(record: MultiPooler, access: &Access) -> Option<Self> {
         let Host::Own(ip) = access.tenant.host(&record.hostname) else { return None };
-        Some(Self { record, ip, tls: access.components.clone(), has_own_role: false })
-    }
-
-    /// Sets [`Self::has_own_role`].
-    pub fn with_own_role(self, has_own_role: bool) -> Self {
-        Self { has_own_role, ..self }
+        let has_own_role = access.tenant.pods.has_pooler_role(record.pod());
+        Some(Self { record, ip, tls: access.components.clone(), has_own_role })
     }
 
     /// The gRPC server of a pooler.

@@ -32,6 +32,9 @@ pub struct Tenant {
 pub trait Pods: Send + Sync {
     /// The name of the cluster of an instance's pod, and its address while it has one. None if there is no such pod.
     fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)>;
+
+    /// True if the pooler of an instance's pod gets a role of its own.
+    fn has_pooler_role(&self, name: &str) -> bool;
 }
 
 /// The pod behind the host name of a pooler.

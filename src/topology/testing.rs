@@ -60,6 +60,10 @@ pub async fn serve(methods: Router) -> Pooler {
 struct Running;
 
 impl Pods for Running {
+    fn has_pooler_role(&self, _: &str) -> bool {
+        false
+    }
+
     fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
         Some((name.strip_suffix("-running")?.to_owned(), Some(LOCALHOST)))
     }

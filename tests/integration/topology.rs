@@ -164,6 +164,10 @@ fn access(address: &str, credentials: Option<ClientCredentials>) -> Access {
 struct Local;
 
 impl Pods for Local {
+    fn has_pooler_role(&self, _: &str) -> bool {
+        false
+    }
+
     fn instance(&self, name: &str) -> Option<(String, Option<IpAddr>)> {
         ["c-0", "c-1"].contains(&name).then(|| ("c".to_owned(), Some(Ipv4Addr::LOCALHOST.into())))
     }

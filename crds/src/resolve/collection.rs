@@ -119,6 +119,9 @@ pub trait ChildType: HasKind + Collected {
     /// Name of the cluster to which the child belongs.
     fn cluster(&self) -> &str;
 
+    /// Settings that all pods of the cluster share.
+    fn pods(&self) -> &PodSettings;
+
     /// An existing child in the form in which it is resolved from a spec: without status, and not paused.
     #[must_use]
     fn into_resolved(self) -> Self;
@@ -135,6 +138,10 @@ macro_rules! child_types {
 
             fn cluster(&self) -> &str {
                 &self.spec.cluster
+            }
+
+            fn pods(&self) -> &PodSettings {
+                &self.spec.pods
             }
 
             fn into_resolved(mut self) -> Self {

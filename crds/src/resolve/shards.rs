@@ -157,6 +157,7 @@ impl ChildResolver<'_> {
         cells.dedup();
         let port = service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT);
         DatabaseRecord {
+            awaits_direct: false,
             cells,
             host: format!("{name}.{}.svc", self.namespace),
             port,

@@ -20,7 +20,7 @@ pub struct ChangePolicy {
     /// be intact. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rehearse: Option<bool>,
-    /// Starts the changes that wait for a window or a rehearsal, whenever the value changes. `kubectl multigres proceed`
+    /// Starts the changes that wait for a window, a rehearsal or their turn, whenever the value changes. `kubectl multigres proceed`
     /// sets it to the current time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_at: Option<Time>,
@@ -63,7 +63,7 @@ pub struct ChangeWindow {
     pub time_zone: Option<String>,
 }
 
-/// The changes of a cluster that has windows or rehearsals.
+/// The changes of a cluster that has windows or rehearsals, or whose upgrade waits.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangesStatus {
@@ -83,7 +83,7 @@ pub struct ChangesStatus {
 }
 
 impl ChangesStatus {
-    /// True if changes wait for a window or a rehearsal.
+    /// True if changes wait for a window, a rehearsal or an upgrade.
     pub fn are_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
@@ -120,5 +120,10 @@ impl UpgradeStatus {
     /// True until the rollout begins.
     pub fn waits(&self) -> bool {
         self.phase < UpgradePhase::RollingOut
+    }
+
+    /// True if `startAt` ends the wait. It replaces neither a missing step nor approval.
+    pub fn can_proceed(&self) -> bool {
+        self.phase >= UpgradePhase::AwaitingWindow
     }
 }

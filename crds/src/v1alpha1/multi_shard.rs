@@ -272,6 +272,9 @@ pub struct DatabaseRecord {
     /// True if no gateway runs, because none is needed. The connection Secrets then name none.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_gateway: bool,
+    /// True while an upgrade restarts the instances for direct clients. The connection Secrets still lead to the gateway.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_direct: bool,
     /// Roles for applications.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]

@@ -36,8 +36,6 @@ pub struct Handovers {
     pub request: Option<Switchover>,
     /// Time for which the shard must be healthy before its primary moves to a preferred pool.
     pub failback_after: Duration,
-    /// Time after a change of the primary in which the gateways would not hold statements again.
-    pub gap: Duration,
 }
 
 /// The state of a request.
@@ -54,9 +52,6 @@ pub struct Answer {
 pub(super) struct Tenure {
     /// The last known primary, and its term.
     primary: Option<(String, Option<i64>)>,
-    /// Moment at which they were elected. None if that was before the first observation.
-    elected: Option<Moment>,
-    healthy_since: Option<Moment>,
     /// The reason for which this primary has tried to hand over, and the attempts.
     attempts: Option<(Cause, Attempts)>,
     /// True if the last of them has only waited for its checkpoint.
@@ -87,7 +82,7 @@ impl Tenure {
         if let Some(current) = current.filter(|current| self.primary.as_ref() != Some(current))
             && let Some((former, _)) = self.primary.replace(current)
         {
-            (self.elected, self.healthy_since, self.is_postponed) = (Some(now), None, false);
+            (self.healthy_since, self.is_postponed) = (None, false);
             self.attempts.take_if(|_| roles.primary != Some(former));
         }
         let is_healthy = roles.is_led() && !shard.is_paused && Activity::of(shard) == Activity::Idle;
@@ -227,7 +222,6 @@ fn attempt(
     let to = successor(shard, from, to)?;
     let attempts = tenure.attempts_for(&cause);
     if !shard.now.is_due(attempts.map(|attempts| attempts.last), RETRY_INTERVAL)
-        || (!cause.is_urgent() && !shard.now.is_due(tenure.elected, shard.handovers.gap))
     {
         return Some(Err(Wait::JustElected));
     }

@@ -202,7 +202,7 @@ impl Guard {
                 let new_cohort = shard.has_new_cohort.then_some(Wait::NewCohort);
                 pod(&|pod| pod.ready_for < pause).map(Wait::JustReady).or(new_cohort)
             }
-            Self::CopiesOrPair if shard.durability.is_single() || (shard.rolls_pairs && shard.is_pair()) => {
+            Self::CopiesOrPair if shard.durability.is_single() || shard.is_pair() => {
                 None
             }
             Self::Copies | Self::CopiesOrPair => {
@@ -254,7 +254,7 @@ fn unready(shard: &ShardState) -> Option<Wait> {
 
 /// True if a pool gets no new pods, because they would be readers without a primary.
 fn awaits_primary(shard: &ShardState, pool: &Pool) -> bool {
-    shard.has_readers && pool.is_read_only && !shard.roles.is_led()
+    pool.is_read_only && !shard.roles.is_led()
 }
 
 /// True if a pod must be replaced, or can be removed next.

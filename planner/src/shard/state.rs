@@ -80,10 +80,6 @@ pub struct ShardState {
     pub hung: Option<String>,
     /// Uid of a standby that follows the primary, but whose pooler has refused each query for a while.
     pub refusing: Option<String>,
-    /// True if one of only two voters may be replaced, although writes wait until it is back.
-    pub rolls_pairs: bool,
-    /// True if the instances of `readOnly` pools are readers.
-    pub has_readers: bool,
 }
 
 /// A pool of a shard.
@@ -367,8 +363,7 @@ impl ShardState {
     /// True if a pod is registered as a voter, and a new one would be a reader. A topology that does not answer may have
     /// such a registration.
     pub(super) fn loses_its_vote(&self, pod: &Pod) -> bool {
-        self.has_readers
-            && self.pool_of(pod).is_some_and(|pool| pool.is_read_only)
+        self.pool_of(pod).is_some_and(|pool| pool.is_read_only)
             && self
                 .roles
                 .members

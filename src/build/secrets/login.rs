@@ -121,7 +121,7 @@ impl Login<'_> {
     }
 
     fn is_direct(&self) -> bool {
-        self.shard.spec.connection_of(self.role) == Some(Connection::Direct)
+        self.shard.spec.connection_of(self.role) == Some(Connection::Direct) && !self.record.awaits_direct
     }
 
     /// True for a Secret without a `connection`, which keeps its values. Its `sslmode=prefer` makes node-postgres demand
@@ -140,7 +140,7 @@ impl Login<'_> {
             host: self.shard.host(&names.primary()),
             port: POSTGRES,
             reads: Some(format!("{}:{POSTGRES}", self.shard.host(&names.standbys()))),
-            demands_tls: self.shard.spec.certificate().is_some(),
+            demands_tls: self.shard.spec.certificate().is_some() && !self.record.awaits_direct,
             for_jdbc: None,
         }
     }

@@ -41,7 +41,7 @@ pub struct RestartArgs {
     approve: bool,
 }
 
-/// Start the changes that wait for a window or a rehearsal
+/// Start the changes that wait for a window, a rehearsal or the upgrade of another cluster
 ///
 /// Sets `spec.changes.startAt`. Later changes wait again.
 #[derive(Debug, clap::Args)]
@@ -114,7 +114,7 @@ pub async fn restart(session: &Session, RestartArgs { name, wait, approve }: &Re
     Ok(ExitCode::SUCCESS)
 }
 
-/// Lets the changes begin that wait for a window or a rehearsal.
+/// Lets the changes begin that wait for a window, a rehearsal or their turn.
 pub async fn proceed(session: &Session, ProceedArgs { name }: &ProceedArgs) -> Exit {
     let cluster = session.cluster(name).await?;
     let rehearses = cluster.rehearses();
@@ -122,7 +122,11 @@ pub async fn proceed(session: &Session, ProceedArgs { name }: &ProceedArgs) -> E
     // The operator may not have seen the last change yet.
     let is_known = status.observed_generation == cluster.metadata.generation;
     let has_windows = cluster.spec.changes.is_some_and(|changes| !changes.windows.is_empty());
-    if !(has_windows || rehearses) || (is_known && condition(&status.conditions, CHANGES_WAITING).is_none()) {
+    let upgrade = status.upgrade.as_ref().filter(|upgrade| upgrade.waits());
+    if let Some(upgrade) = upgrade.filter(|upgrade| !upgrade.can_proceed()) {
+        bail!("{name} cannot proceed. {}", upgrade.message);
+    }
+    if !(has_windows || rehearses || upgrade.is_some()) || (is_known && condition(&status.conditions, CHANGES_WAITING).is_none()) {
         print_line(&format!("{name}: nothing waits for a window or a rehearsal"))?;
         return Ok(ExitCode::SUCCESS);
     }

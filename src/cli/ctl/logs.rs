@@ -43,7 +43,7 @@ const WATCH_SECONDS: u32 = 30;
 
 /// Show the logs of all components on one time line
 ///
-/// PostgreSQL's lines are in the log of the container pgctld. With --component postgresql, and before workloadRevision 6,
+/// PostgreSQL's lines are in the log of the container pgctld. With --component postgresql,
 /// this command reads them from the volume of each instance, which needs the right to execute commands in pods.
 #[derive(Debug, clap::Args)]
 pub struct Args {

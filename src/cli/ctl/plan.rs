@@ -115,6 +115,10 @@ fn print(plan: &Plan, out: &mut impl Write) -> io::Result<()> {
         writeln!(out, "consequences:")?;
     }
     plan.consequences.iter().try_for_each(|consequence| writeln!(out, "  {consequence}"))?;
+    if let Some((cause, consequences)) = &plan.waiting {
+        writeln!(out, "waiting: {cause}")?;
+        consequences.iter().try_for_each(|consequence| writeln!(out, "  {consequence}"))?;
+    }
     writeln!(out)?;
     validate::print_judgments(std::slice::from_ref(&plan.judgment), out)?;
     out.flush()

@@ -14,7 +14,7 @@ use super::objects::{Application, apply, prune_objects};
 use super::roots::{self, Standing};
 use super::volumes::retention::Holder;
 use super::wanted::Wanted;
-use super::{Child, Context, ContextWith, Report, StatusParts, pods, startup_secrets};
+use super::{Child, Context, ContextWith, Report, StatusParts, pods, startup_secrets, upgrade};
 use crate::build::Manifest;
 use crate::controllers::runtime::context::Error;
 use crate::controllers::runtime::controller::Controlled;
@@ -62,6 +62,7 @@ impl Pass<'_> {
         if is_stopped || (unrecorded.is_some() && child.awaits_record(cx)) {
             self.wanted.hold_new_pods(|key| cx.objects.get(key));
         }
+        upgrade::hold(child, cx, &mut self.wanted.manifests);
         let mut troubles = mem::take(&mut self.result.troubles);
         self.result = apply(child, cx, &self.wanted.manifests).await;
         troubles.append(&mut self.result.troubles);

@@ -11,7 +11,6 @@ use k8s_openapi::jiff::Timestamp;
 use kube::Resource;
 use multigres_certs::Credentials;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, CHANGES_WAITING, MultiCell, MultiShard, ReadSecret};
 use multigres_planner::Reason;
 use multigres_planner::logins::secret_digest;
@@ -77,12 +76,7 @@ pub async fn bucket_credentials(shard: &MultiShard, cx: &Context) -> Option<Read
     let before = shard.status.as_ref().and_then(|status| status.bucket_credentials.as_ref());
     let s3 = shard.spec.backup.s3.as_ref().filter(|_| !shard.spec.paused);
     let Some(secret) = s3.and_then(|s3| s3.credentials_secret_ref.as_ref()) else { return before.cloned() };
-    let effect = if shard.spec.pods.has(Feature::BucketKeyReload) {
-        "instances use the new credentials without a restart"
-    } else {
-        "instances are replaced one at a time, so that backups use the new credentials"
-    };
-    let event = Some((EventReason::CredentialsChanged, effect));
+    let event = Some((EventReason::CredentialsChanged, "instances use the new credentials without a restart"));
     let keys = s3?.key_names();
     let read = |uid: &str, secret: &Secret| of_bucket(keys, uid, secret);
     let reading = check(shard, cx, &cx.memory.read_secrets, &secret.name, before, event, read).await;

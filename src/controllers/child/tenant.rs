@@ -126,6 +126,11 @@ impl Pods for NamespacePods {
         let pod = self.objects.get(&ObjectKey::new("Pod", &self.namespace, name))?;
         Some((pod.labels.get(labels::CLUSTER)?.to_string(), pod.instance?.ip))
     }
+
+    fn has_pooler_role(&self, name: &str) -> bool {
+        let pod = self.objects.get(&ObjectKey::new("Pod", &self.namespace, name));
+        pod.is_some_and(|pod| pod.has_label(labels::POOLER_ROLE, "true"))
+    }
 }
 
 #[cfg(test)]

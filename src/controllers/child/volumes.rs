@@ -18,7 +18,6 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_planner::Reason;
 use multigres_planner::shard::Growth;
@@ -212,7 +211,7 @@ pub fn were_never_used(shard: &MultiShard, cx: &Context) -> bool {
 
 /// The creation of a shard. None if its instances could start from earlier backups in a bucket.
 fn empty_since(shard: &MultiShard) -> Option<Timestamp> {
-    let is_checked = shard.spec.pods.has(Feature::BucketCheck) && shard.spec.restore_from.is_none();
+    let is_checked = shard.spec.restore_from.is_none();
     (shard.spec.backup.filesystem.is_some() || is_checked).then_some(shard.creation_timestamp()?.0)
 }
 

@@ -13,7 +13,6 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{self, Children};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{
     ChangePolicy, ChangesStatus, Connection, DatabaseRole, MultiShard, MultiShardSpec, MultigresCluster,
     Rehearsal, RetentionPolicy, ShardPool, VolumeClaimTemplate,
@@ -30,20 +29,45 @@ use crate::impact::{ImpactCalculator, adopt};
 
 /// Replaces the desired children by those that may be applied now, and returns the status of the changes.
 pub fn hold(cluster: &MultigresCluster, cx: &Context, children: &mut Children) -> Option<ChangesStatus> {
-    let running = |wanted: &Children| {
-        let mut existing = cx.stores.controlled_children(cluster);
-        let all =
-            children_by!(K => cx.stores.of::<K>().of_cluster(cluster).into_iter().map(Arc::unwrap_or_clone));
-        adopt(&mut existing, wanted, &all);
-        existing
-    };
+    let running = |wanted: &Children| running(cluster, cx, wanted);
     let awaits = |shard: &MultiShard, rehearsal: &Rehearsal| {
         find(&cx.stores.shards, Some(shard)).is_none_or(|cached| cached.awaits(rehearsal))
     };
     decide(cluster, running, awaits, &cx.environment, cx.clock.now().0, children)
 }
 
-/// The decision of [`hold`]. `running` gives the children that the cluster controls, or adopts for the desired ones.
+/// The children that a cluster controls, or adopts for the wanted ones.
+pub fn running(cluster: &MultigresCluster, cx: &Context, wanted: &Children) -> Children {
+    let mut existing = cx.stores.controlled_children(cluster);
+    let all = children_by!(K => cx.stores.of::<K>().of_cluster(cluster).into_iter().map(Arc::unwrap_or_clone));
+    adopt(&mut existing, wanted, &all);
+    existing
+}
+
+/// The children while the wanted ones wait, and the disruptions that wait. None if there are no such disruptions.
+pub fn postponed(
+    cluster: &MultigresCluster,
+    environment: &Environment,
+    running: &Children,
+    wanted: &Children,
+) -> Option<(Children, Vec<String>)> {
+    let held = meanwhile(cluster, running, wanted);
+    let waiting = disruptions(cluster, environment, &held, wanted);
+    (!waiting.is_empty()).then_some((held, waiting))
+}
+
+fn disruptions(
+    cluster: &MultigresCluster,
+    environment: &Environment,
+    held: &Children,
+    wanted: &Children,
+) -> Vec<String> {
+    let calculator = ImpactCalculator { environment: environment.clone() };
+    let all = calculator.between(held.clone(), wanted.clone(), cluster).into_iter();
+    without_derived_names(cluster, readable(all.filter(|consequence| consequence.severity >= Severity::Disruptive)))
+}
+
+/// The decision of [`hold`]. `running` is the result of [`running`] for some desired children.
 /// `awaits` is true while a shard has not passed a rehearsal.
 pub fn decide(
     cluster: &MultigresCluster,
@@ -71,12 +95,9 @@ pub fn decide(
         let running = running(children);
         let mut held = meanwhile(cluster, &running, children);
         let untried = request_rehearsals(cluster, &running, children, &mut held, awaits);
-        let calculator = ImpactCalculator { environment: environment.clone() };
         let mut waiting = Vec::new();
         if window.is_some() || untried.is_some() {
-            let all = calculator.between(held.clone(), children.clone(), cluster).into_iter();
-            let lines = readable(all.filter(|consequence| consequence.severity >= Severity::Disruptive));
-            waiting = without_derived_names(cluster, lines);
+            waiting = disruptions(cluster, environment, &held, children);
         }
         let next_window = window.filter(|_| !waiting.is_empty()).map(Time);
         if waiting.is_empty() {
@@ -214,7 +235,7 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
         record.owners_act_as = wanted.database_record.as_ref().and_then(|wanted| wanted.owners_act_as);
     }
     // The first further databases wait if the instances must restart for them.
-    if !shard.further_databases.is_empty() || (shard.is_direct() && shard.pods.has(Feature::PoolerRole)) {
+    if !shard.further_databases.is_empty() || shard.is_direct() {
         shard.further_databases.clone_from(&wanted.further_databases);
     }
     shard.connection_secret.clone_from(&wanted.connection_secret);

@@ -19,7 +19,7 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
+use multigres_crds::v1alpha1::{BackupType, MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
 use multigres_planner::backup::part;
 use multigres_planner::backup::survey::Chain;
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, Backups, Decision, ShardState};
@@ -33,7 +33,7 @@ use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
 use super::Context;
 use crate::api_error;
-use crate::controllers::child::topology;
+use crate::controllers::child::{topology, upgrade};
 use crate::observe::{ObjectKey, Observed};
 use crate::status::ConditionState;
 use crate::status::backups::BACKED_UP;
@@ -42,7 +42,7 @@ use crate::topology::{Access, Expiry, PoolerId, Roles};
 pub use self::archive::check as check_archive;
 pub use self::mark::{foreign_prefix, is_confirmed, stranger};
 pub use self::report::BackupReport;
-pub use self::schedules::ensure_full;
+pub use self::schedules::ensure;
 pub use self::server::{ServerPlan, plan as plan_server};
 
 /// The state of a shard's backups, for the planner.
@@ -53,7 +53,7 @@ pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) -> Backups {
     let backups = cx.memory.backups.known(shard, |known| Backups {
         task: known.task(),
         // pgBackRest cannot reach both a primary and a repository on other hosts.
-        from_standbys: shard.spec.is_backed_up_by_standbys() && !shard.spec.backup.is_served(),
+        from_standbys: !shard.spec.backup.is_served() && !upgrade::has_old_pods(shard, cx),
         restorable: known
             .repository
             .restorable(now)
@@ -98,6 +98,10 @@ pub async fn keep_up(
             for open in state.backups.requests.iter().filter_map(|request| record(cx, &request.record)) {
                 cx.stores.backups.waker.wake(ObjectRef::from_obj(&*open));
             }
+        }
+        if upgrade::awaits_backup(shard, cx) {
+            // A full backup would let the oldest one expire.
+            ensure(shard, cx, &upgrade::backup_occasion(), BackupType::Incremental).await;
         }
         hold_off_autoscalers(shard, cx, state).await;
         maintain(shard, cx, state, decision.activity).await;

@@ -10,7 +10,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::{Api, ApiResource, Patch};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
+use multigres_crds::v1alpha1::{BackupType, ImportFrom, ImportStatus, ImportStep, MultiShard, Truth};
 use multigres_planner::import::{self, Found, Next, Stage, Task};
 use multigres_planner::shard::ShardState;
 use serde_json::json;
@@ -157,7 +157,7 @@ impl<'a> Importer<'a> {
         let copied =
             found.record.as_ref().filter(|record| matches!(record.stage, Stage::Copied | Stage::Following));
         let is_backed_up = match copied.and_then(|record| record.copied) {
-            Some(copied) => backups::ensure_full(shard, cx, &format!("import-{copied}")).await,
+            Some(copied) => backups::ensure(shard, cx, &format!("import-{copied}"), BackupType::Full).await,
             None => false,
         };
         let from = shard.spec.import_from.as_deref();

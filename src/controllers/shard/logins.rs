@@ -19,7 +19,6 @@ use futures::future::join_all;
 use k8s_openapi::ByteString;
 use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{DatabaseRecord, DatabaseRole, MultiShard, Truth};
 use multigres_planner::consensus_tables::concealment;
 use multigres_planner::logins::{
@@ -163,10 +162,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         Ok(plan) => plan,
         Err(trouble) => return LoginReport { roles: None, troubles: [troubles, vec![trouble]].concat() },
     };
-    if shard.spec.pods.has(Feature::PoolerRole) {
         // After a failure, `archive_timeout` does this.
         drop(topology::execute(shard, cx, ARCHIVE_VOTES.to_owned()).await);
-    }
     wanted.retain(|wanted| !plan.refused.iter().chain(&plan.waiting).any(|name| name == wanted.name));
     if let Some(role) = plan.waiting.first() {
         troubles.push(Trouble::passing(

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_crds::{defaults, labels};
 use multigres_planner::Moment;
@@ -22,7 +21,7 @@ use super::volumes::{growth, space};
 use super::{Context, backups, import};
 use crate::build::Manifest;
 use crate::build::reload::Configuration;
-use crate::controllers::child::{certificate_in_use, topology, volumes, window};
+use crate::controllers::child::{certificate_in_use, topology, upgrade, volumes, window};
 use crate::observe::{ObjectKey, Observed};
 use crate::topology::Roles;
 
@@ -63,7 +62,8 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     if !handovers.is_under_way {
         backups::check_archive(shard, cx, &roles, is_changing).await;
     }
-    let configuration = Some(Configuration::of(&shard.spec));
+    let is_held = upgrade::is_held(shard);
+    let configuration = (!is_held).then(|| Configuration::of(&shard.spec));
     let Instances { pools, pods, labeled, is_stale, rewritten } =
         Instances::of(shard, cx, manifests, configuration.as_ref());
     let mut state = ShardState {
@@ -85,8 +85,6 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         growth: volumes::growing(shard, cx),
         handovers,
         importer: import::importer(shard, cx).filter(|_| !must_renew(shard, cx, &labeled)),
-        rolls_pairs: shard.spec.pods.has(Feature::PairRollouts) || must_renew(shard, cx, &labeled),
-        has_readers: shard.spec.pods.has(Feature::Readers),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
         backups: backups::observe(shard, cx, &roles),
@@ -102,7 +100,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     state.refusing =
         cx.memory.with(shard, |known| known.inspection.refusing(&state).map(|pod| pod.uid.clone()));
     state.is_server_away = server.is_away;
-    state.is_window_closed = window::closed_until(shard, cx).is_some();
+    state.is_window_closed = is_held || window::closed_until(shard, cx).is_some();
     state.unread_logs = long_steps::unread_logs(shard, cx, &state);
     state.are_slots_unknown = shard.spec.has_slot_failover() && slots.is_none();
     state.missing_slots = slots.as_ref().map_or_default(|slots| slots.missing.clone());
@@ -143,7 +141,6 @@ fn handovers(MultiShard { spec, status, .. }: &MultiShard, is_under_way: bool) -
         failback_after: Duration::from_secs(
             after.unwrap_or(defaults::FAILBACK_SECONDS).unsigned_abs().into(),
         ),
-        gap: if spec.pods.has(Feature::Handovers) { Duration::ZERO } else { Duration::from_mins(1) },
     }
 }
 

@@ -41,19 +41,14 @@ pub async fn keep_up(
     let lost = lost(server, cx, seen).await;
     let (Spread { condition, next }, is_settled) = spread(server, cx, seen).await;
     // A single member starts anew, and the operator writes the topology again.
-    let is_safe = seen.manages_members || (server.spec.replaces_members() && seen.size == 1);
+    let is_safe = seen.manages_members || seen.size == 1;
     let result = match (lost.iter().find(|lost| lost.verdict == Verdict::Replace), next) {
         _ if !may_act => Ok(()),
         (Some(lost), _) if is_safe => replace(server, cx, lost).await,
         (_, Some(next)) if is_settled && may_move(server, cx, seen) => relocate(server, cx, &next).await,
         _ => Ok(()),
     };
-    let once = if server.spec.replaces_members() {
-        "etcd has a quorum"
-    } else {
-        "spec.workloadRevision is 2 or more"
-    };
-    report.troubles.extend(lost_volumes::together(lost.iter().map(|lost| lost.trouble(server, once))));
+    report.troubles.extend(lost_volumes::together(lost.iter().map(|lost| lost.trouble(server, "etcd has a quorum"))));
     report.troubles.extend(result.err());
     report.conditions.extend(condition);
 }

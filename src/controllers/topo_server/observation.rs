@@ -84,7 +84,7 @@ pub async fn observe(server: &TopoServer, cx: &Context) -> EtcdObservation {
     let peers = build::peers(server, &cx.environment, size);
     let pods = if inspects { pods(server, cx, &peers, revision.as_deref()).await } else { Vec::new() };
     let formed = is_formed(was_formed, &pods, peers.len());
-    let manages_members = server.spec.replaces_members() && formed && is_listed;
+    let manages_members = formed && is_listed;
     let listed = state.as_ref().filter(|_| manages_members).map(|state| state.members.as_slice());
     let plan = plan(&pods, wanted, listed);
     let (members, size) = if formed { (members, size) } else { (None, wanted) };

@@ -2,61 +2,47 @@
 
 use std::time::Duration;
 
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
-use multigres_crds::kind::StoredObject;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::TopoServer;
 use multigres_planner::Reason;
 use multigres_planner::etcd::{MemberAction, MemberChange, MemberPlan, MemberStep, PodState, quorum};
 
 use super::observation::EtcdObservation;
-use crate::build::data_claim_name;
-use crate::controllers::child::{Context, Report};
+use crate::controllers::child::Report;
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::status::Trouble;
 
 /// Interval of observation while some pods are not ready.
 const PODS_INTERVAL: Duration = Duration::from_secs(5);
-/// The claims of a StatefulSet are created together. A claim that is this much younger than the first one is a
-/// replacement.
-const YOUNGER: SignedDuration = SignedDuration::from_mins(1);
 
 /// The problems and the pending work, and the time until the next observation.
-pub fn report(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Report {
+pub fn report(server: &TopoServer, seen: &EtcdObservation) -> Report {
     let next_poll = match (&seen.plan, seen.pods.is_empty()) {
         (MemberPlan { step: Some(_), .. }, _) => FAST_POLL_INTERVAL,
         (_, false) => PODS_INTERVAL,
         _ => POLL_INTERVAL,
     };
     Report {
-        troubles: troubles(server, cx, seen),
+        troubles: troubles(server, seen),
         awaits: awaits(server, seen),
         next_poll: Some(next_poll),
         ..Report::default()
     }
 }
 
-fn troubles(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Vec<Trouble> {
+fn troubles(server: &TopoServer, seen: &EtcdObservation) -> Vec<Trouble> {
     let mut troubles = Vec::new();
     if seen.state.as_ref().is_some_and(|state| state.out_of_space) {
         troubles.push(out_of_space(server));
     }
     troubles.extend(quorum_lost(server, seen));
-    if !server.spec.replaces_members() && seen.formed {
-        troubles.extend(member_lost(server, cx, seen));
-    }
     troubles
 }
 
 fn out_of_space(server: &TopoServer) -> Trouble {
     let set = server.spec.names().name().to_owned();
-    let room = if server.spec.replaces_members() {
-        "The quota is half of the volume's size, at most 8 GiB: raise the storage of dataVolumeClaimTemplate, then set spec.restartedAt"
-    } else {
-        "Free space"
-    };
     let message = format!(
-        "etcd has reached the quota of its database and refuses every write. {room}, or delete keys that do not \
+        "etcd has reached the quota of its database and refuses every write. The quota is half of the volume's size, \
+         at most 8 GiB: raise the storage of dataVolumeClaimTemplate, then set spec.restartedAt, or delete keys that do not \
          belong there; then run `kubectl exec {set}-0 -- etcdctl defrag --cluster` and `kubectl exec {set}-0 -- \
          etcdctl alarm disarm`."
     );
@@ -100,33 +86,6 @@ fn quorum_lost(server: &TopoServer, seen: &EtcdObservation) -> Option<Trouble> {
     Some(Trouble { reason: Reason::TopologyQuorumLost, message: format!("{what} {what_to_do}."), lasting })
 }
 
-/// Reports a member that does not start and whose volume is much newer than the others. This is for older pod
-/// templates, which do not report that a volume is empty.
-fn member_lost(server: &TopoServer, cx: &Context, seen: &EtcdObservation) -> Option<Trouble> {
-    let namespace = server.namespace_str();
-    let labels = server.spec.labels().selector();
-    let claims = cx.objects.labeled(namespace, "PersistentVolumeClaim", &labels);
-    let claims: Vec<(&str, Timestamp)> = claims
-        .iter()
-        .filter_map(|(key, claim)| Some((key.name.as_str(), claim.claim.as_ref()?.created?)))
-        .collect();
-    let crashing = seen.pods.iter().filter(|pod| pod.crashes).map(|pod| pod.peer.name.as_str());
-    let pod = crashing.into_iter().find(|pod| is_younger(&claims, pod))?;
-    let message = format!(
-        "Member {pod} does not start, and its volume is newer than those of the other members. If it lost its former \
-         volume, it cannot rejoin by itself: set spec.workloadRevision to {} or more, and the operator replaces it.",
-        Feature::EtcdMemberReplacement.since()
-    );
-    Some(Trouble::lasting(Reason::TopologyMemberLost, message))
-}
-
-/// True if the claim of a pod is much younger than the oldest claim.
-fn is_younger(claims: &[(&str, Timestamp)], pod: &str) -> bool {
-    let first = claims.iter().map(|(_, created)| *created).min();
-    let own = claims.iter().find(|(name, _)| *name == data_claim_name(pod));
-    own.zip(first).is_some_and(|((_, own), first)| own.duration_since(first) > YOUNGER)
-}
-
 /// Describes the pending work on a member.
 fn awaits(server: &TopoServer, seen: &EtcdObservation) -> Option<(Reason, String)> {
     let Some(MemberStep { pod, action }) = &seen.plan.step else {
@@ -157,22 +116,9 @@ mod tests {
     use super::*;
     use crate::controllers::topo_server::observation::{SeenPod, is_formed};
 
-    #[test]
-    fn a_recreated_claim_is_recognized_by_its_age() {
-        let at = |time: &str| format!("2026-01-01T{time}Z").parse::<Timestamp>().unwrap();
-        let claims = [
-            ("data-c-etcd-0", at("10:00:00")),
-            ("data-c-etcd-1", at("10:00:20")),
-            ("data-c-etcd-2", at("11:00:00")),
-        ];
-        let younger = |pod: &str| is_younger(&claims, pod);
-        assert!(!younger("c-etcd-0") && !younger("c-etcd-1") && younger("c-etcd-2") && !younger("c-etcd-3"));
-    }
-
-    fn server(revision: i32) -> TopoServer {
-        let mut cluster: multigres_crds::v1alpha1::MultigresCluster =
+    fn server() -> TopoServer {
+        let cluster: multigres_crds::v1alpha1::MultigresCluster =
             serde_saphyr::from_str(include_str!("../../../tests/samples/proposal-cluster.yaml")).unwrap();
-        cluster.spec.workload_revision = Some(revision);
         multigres_crds::resolve::children(&cluster).topo_server.unwrap()
     }
 
@@ -184,7 +130,6 @@ mod tests {
                 uid: None,
                 node: None,
                 state,
-                crashes: state == PodState::Empty,
                 is_outdated: false,
                 has_failed_to_start: false,
             }
@@ -198,7 +143,7 @@ mod tests {
     #[test]
     fn the_message_about_a_lost_quorum_says_if_pods_can_come_back() {
         use PodState::{Down, Empty, Ready};
-        let lost = |states| quorum_lost(&server(2), &seen(states));
+        let lost = |states| quorum_lost(&server(), &seen(states));
         assert_eq!(lost([Ready, Ready, Down]), None);
         let down = lost([Down, Ready, Down]).unwrap();
         assert!(
@@ -210,30 +155,25 @@ mod tests {
         // All data is lost, so the members form a new cluster.
         assert_eq!(lost([Empty, Empty, Empty]), None);
         let never = EtcdObservation { formed: false, ..seen([Down, Down, Down]) };
-        assert_eq!(quorum_lost(&server(2), &never), None);
+        assert_eq!(quorum_lost(&server(), &never), None);
     }
 
     #[test]
     fn pods_that_have_not_joined_count_for_no_quorum() {
         use PodState::{Down, Empty};
         let growing = EtcdObservation { members: Some(1), ..seen([Down, Empty, Empty]) };
-        assert_eq!(quorum_lost(&server(2), &growing), None);
+        assert_eq!(quorum_lost(&server(), &growing), None);
     }
 
     #[test]
     fn ready_pods_keep_the_quorum_without_their_stateful_set() {
         let orphaned = EtcdObservation { ready: 0, ..seen([PodState::Ready; 3]) };
-        assert_eq!(quorum_lost(&server(2), &orphaned), None);
+        assert_eq!(quorum_lost(&server(), &orphaned), None);
     }
 
     #[test]
     fn the_message_about_missing_space_explains_the_remedy() {
-        let says = |revision| out_of_space(&server(revision)).message;
-        assert!(says(2).contains("The quota is half of the volume"), "{}", says(2));
-        assert!(
-            !says(1).contains("half of the volume") && says(1).contains("etcdctl alarm disarm"),
-            "{}",
-            says(1)
-        );
+        let says = out_of_space(&server()).message;
+        assert!(says.contains("half of the volume") && says.contains("etcdctl alarm disarm"), "{says}");
     }
 }

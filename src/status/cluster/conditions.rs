@@ -105,10 +105,20 @@ fn lost_volumes(children: &[ChildState<'_>]) -> Option<ConditionState> {
     (!messages.is_empty()).then(|| ConditionState::new(READY, false, Reason::VolumeLost, messages.join(" ")))
 }
 
-/// The condition about changes of the spec that wait for a rehearsal or a window.
+/// The condition about changes of the spec that wait for an upgrade, a rehearsal or a window.
 fn waiting(view: &ClusterView) -> Option<ConditionState> {
     let changes = view.changes.as_ref()?;
     let what = changes.waiting.first()?;
+    if let Some(upgrade) = view.upgrade.as_ref().filter(|upgrade| !upgrade.message.is_empty() && upgrade.waits()) {
+        let reason = match upgrade.phase {
+            UpgradePhase::Blocked => Reason::UpgradeBlocked,
+            UpgradePhase::AwaitingApproval => Reason::AwaitingApproval,
+            UpgradePhase::AwaitingWindow => Reason::AwaitingWindow,
+            _ => Reason::AwaitingTurn,
+        };
+        let message = format!("{}. Its first consequence: {what}.", upgrade.message);
+        return Some(ConditionState::new(CHANGES_WAITING, true, reason, message));
+    }
     let (reason, message) = match (rehearsal(&view.children.shards), &changes.next_window) {
         (Some(found), _) => found,
         (None, Some(start)) => return Some(awaiting_window(what, start.0)),

@@ -3,7 +3,6 @@
 use async_trait::async_trait;
 use futures::FutureExt;
 use futures::future::join_all;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::{PoolerId, Roles};
 
@@ -80,9 +79,8 @@ pub async fn observe_without(
             }
         }
     }
-    let has_own_role = shard.pods.has(Feature::PoolerRole);
     let is_single = shard.durability_policy.is_single();
-    let observe = |pooler: Pooler| observe_pooler(pooler.with_own_role(has_own_role), lost, is_single);
+    let observe = |pooler: Pooler| observe_pooler(pooler, lost, is_single);
     let mut poolers = join_all(registered.into_iter().map(observe)).await;
     let unannounced = Box::pin(announcement::unannounced(&poolers)).await;
     for observed in &mut poolers {

@@ -1,6 +1,5 @@
 //! Inspects and repairs the state that an administrator can break: stored settings, and the tables of the consensus.
 
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use multigres_planner::consensus_tables::reconstruction;
 use multigres_planner::roles::PoolerId;
@@ -104,14 +103,9 @@ impl Inspection {
 }
 
 impl Access {
-    /// Finds a pooler. Queries to it use the poolers' own PostgreSQL role, if the shard has one.
-    pub(super) async fn pooler_of(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<Pooler, Error> {
-        Ok(self.pooler(id).await?.with_own_role(shard.pods.has(Feature::PoolerRole)))
-    }
-
     /// Inspects an instance. Returns None if it does not answer.
     pub async fn inspect(&self, shard: &MultiShardSpec, id: &PoolerId) -> Option<Finding> {
-        let pooler = self.pooler_of(shard, id).await.ok()?;
+        let pooler = self.pooler(id).await.ok()?;
         let answer = match sql::ask(&pooler, include_str!("inspection.sql")).await {
             Ok(answer) => answer,
             Err(error) if error.why().contains(NOT_SERVING) => return Some(Finding::Refusal),
@@ -135,7 +129,7 @@ impl Access {
         id: &PoolerId,
         statements: &[&str],
     ) -> Result<(), Error> {
-        let pooler = self.pooler_of(shard, id).await?;
+        let pooler = self.pooler(id).await?;
         for statement in statements.iter().chain(&["select pg_catalog.pg_reload_conf()"]) {
             sql::ask(&pooler, statement).await?;
         }
@@ -155,7 +149,7 @@ impl Access {
 
     /// Lets an instance look at the marks of its bucket, and refuse clients or admit them again.
     pub async fn follow_takeover(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<(), Error> {
-        let pooler = self.pooler_of(shard, id).await?;
+        let pooler = self.pooler(id).await?;
         sql::shell_as_pooler(&pooler, &bucket_mark::hand_over(), "/dev/shm/multigres-takeover")
             .await
             .map(drop)
@@ -167,14 +161,14 @@ impl Access {
             "select pg_catalog.pg_drop_replication_slot({}) where pg_catalog.pg_is_in_recovery()",
             escape_literal(slot)
         );
-        sql::ask(&self.pooler_of(shard, id).await?, &statement).await.map(drop)
+        sql::ask(&self.pooler(id).await?, &statement).await.map(drop)
     }
 
     /// Allows connections to the main database again. The statement uses one of the pooler's open connections.
     pub async fn open_database(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<(), Error> {
         let statement =
             format!("alter database {} allow_connections true", escape_identifier(&shard.database));
-        sql::ask(&self.pooler_of(shard, id).await?, &statement).await.map(drop)
+        sql::ask(&self.pooler(id).await?, &statement).await.map(drop)
     }
 
     /// Creates the tables of the consensus again. The inner error says why that is not safe.

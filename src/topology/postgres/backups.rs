@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 
 use async_trait::async_trait;
 use k8s_openapi::jiff::Timestamp;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{BackupType, MultiShardSpec};
 use multigres_planner::backup::survey::Survey;
 use multigres_planner::backup::wal::WalFile;
@@ -127,7 +126,7 @@ impl Backups for Client {
     async fn mark_backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
         let poolers = observe_poolers(global, shard).await?;
         prefix::mark(
-            &leader_of(&poolers)?.pooler.clone().with_own_role(shard.pods.has(Feature::PoolerRole)),
+            &leader_of(&poolers)?.pooler,
             &global.tenant.owner_of_backups(),
             shard.backup.take_over_from.as_deref(),
         )
@@ -161,8 +160,8 @@ impl Backups for Client {
             format!("--annotation=shard={}", names.shard),
             format!("--annotation=multipooler_id={}", order.pooler.name),
             format!("--annotation=pooler_type={}", if primary.is_some() { "REPLICA" } else { "PRIMARY" }),
+            "--no-expire-auto".to_owned(),
         ];
-        arguments.extend(shard.pods.has(Feature::Retention).then(|| "--no-expire-auto".to_owned()));
         arguments.extend(primary.as_deref().into_iter().flat_map(pgbackrest::standby_options));
         backup_task(pooler)
             .start(&order.attempt, include_str!("../../pod/live/backups/backup.sh"), &arguments)

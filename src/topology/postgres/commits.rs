@@ -30,7 +30,7 @@ impl Access {
         primary: &PoolerId,
         commit: Commit,
     ) -> Result<(), Option<String>> {
-        let pooler = self.pooler_of(shard, primary).await.map_err(|_| None)?;
+        let pooler = self.pooler(primary).await.map_err(|_| None)?;
         let level = if commit == Commit::Local { "local" } else { "on" };
         // A transaction without WAL of its own would wait for nothing. A large object needs no table, and no subscriber sees it.
         let query = format!(

@@ -56,7 +56,7 @@ impl Access {
         };
         let stat =
             escape_literal(&format!("exec >/dev/shm/multigres-space; {STAT} {POOLER_DIR}\n{backups}\ntrue"));
-        let pooler = self.pooler_of(shard, id).await?;
+        let pooler = self.pooler(id).await?;
         sql::ask(&pooler, &format!("copy (select where false) to program {stat}")).await?;
         Ok(serde_json::from_str(&sql::ask(&pooler, include_str!("space.sql")).await?).ok())
     }

@@ -111,18 +111,6 @@ fn only_planned_changes_of_the_primary_wait_for_its_archive() {
 }
 
 #[test]
-fn older_gateways_get_a_minute_between_two_primaries() {
-    for (change, expected) in [(outdate_primary as Change, 61), (drain, 1)] {
-        let mut passes = Passes::new(shard(), |shard| shard.lead("b-0"));
-        passes.shard.handovers.gap = Duration::from_mins(1);
-        passes.at(0);
-        passes.shard.lead("a-1");
-        change(&mut passes.shard);
-        assert_eq!(passes.during(1..expected + 1), format!("{expected}: hand over to a-0"));
-    }
-}
-
-#[test]
 fn a_request_is_answered() {
     let cases: [(Change, Option<&str>, bool, &str); 7] = [
         (
@@ -187,12 +175,11 @@ fn the_primary_returns_only_in_a_healthy_shard() {
 
 #[test]
 fn only_a_shard_with_two_voters_gives_up_a_copy() {
-    for (pools, rolls_pairs, policy, expected) in [
-        (&[("a", 2)][..], true, DurabilityPolicy::AtLeast2, "evict a-0"),
-        (&[("a", 2)], false, DurabilityPolicy::AtLeast2, "AwaitingQuorum"),
-        (&[("b", 1), ("a", 2)], true, DurabilityPolicy::MultiCellAtLeast2, "AwaitingQuorum"),
+    for (pools, policy, expected) in [
+        (&[("a", 2)][..], DurabilityPolicy::AtLeast2, "evict a-0"),
+        (&[("b", 1), ("a", 2)], DurabilityPolicy::MultiCellAtLeast2, "AwaitingQuorum"),
     ] {
-        let shard = ShardState { rolls_pairs, durability: policy, ..shard_of(pools) };
+        let shard = ShardState { durability: policy, ..shard_of(pools) };
         assert_eq!(outcome(shard, ShardState::outdate), expected, "{pools:?}");
     }
 }

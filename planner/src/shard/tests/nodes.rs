@@ -43,7 +43,7 @@ fn a_standby_moves_only_if_no_write_waits_for_it() {
         ("a-0", |shard| shard.named("b-0").ready_for = Duration::ZERO, ""),
         ("a-0", |shard| shard.is_paused = true, ""),
         ("a-0", |shard| shard.backups.task = Some(BackupTask::Take("b-0".to_owned())), ""),
-        ("a-0", |shard| *shard = ShardState { rolls_pairs: true, ..shard_of(&[("a", 2)]) }, ""),
+        ("a-0", |shard| *shard = shard_of(&[("a", 2)]), ""),
         ("a-0", |shard| shard.password = Password::Pending, ""),
     ];
     for (index, (pod, change, expected)) in cases.into_iter().enumerate() {

@@ -52,7 +52,7 @@ fn a_voter_that_became_a_reader_leaves_the_cohort_before_the_next_step() {
 fn a_voter_becomes_a_reader_only_while_the_shard_can_do_without_its_vote() {
     let converting = || {
         let mut shard = shard_of(&[("a", 2), ("b", 2)]);
-        (shard.has_readers, shard.pools[1].is_read_only) = (true, true);
+        shard.pools[1].is_read_only = true;
         shard.lead("a-0");
         shard.named("b-0").outdated = Some(Outdated::Template);
         shard
@@ -107,7 +107,7 @@ fn a_repair_takes_a_vote_only_if_the_others_can_do_without_it() {
     ];
     for (index, (changes, expected)) in cases.into_iter().enumerate() {
         let mut passes =
-            Passes::new(shard(), |shard| (shard.has_readers, shard.pools[0].is_read_only) = (true, true));
+            Passes::new(shard(), |shard| shard.pools[0].is_read_only = true);
         for change in changes {
             change(&mut passes.shard);
         }
@@ -117,7 +117,7 @@ fn a_repair_takes_a_vote_only_if_the_others_can_do_without_it() {
 
 #[test]
 fn a_pair_gets_another_voter_before_it_loses_one() {
-    let mut shard = ShardState { has_readers: true, rolls_pairs: true, ..with_readers() };
+    let mut shard = with_readers();
     (shard.pools[0].is_read_only, shard.pools[1].is_read_only) = (true, false);
     assert_eq!(may_go(&shard, "a-0", Purpose::Replace), Err(Wait::Copies("a-0".to_owned())));
     assert_eq!(outcome(shard, ShardState::outdate), "evict b-0");
@@ -126,7 +126,7 @@ fn a_pair_gets_another_voter_before_it_loses_one() {
 #[test]
 fn readers_that_wait_for_a_primary_do_not_delay_it() {
     let mut shard = with_readers();
-    (shard.has_readers, shard.pools[1].desired) = (true, 3);
+    shard.pools[1].desired = 3;
     assert!(may_go(&shard, "a-0", Purpose::Force).is_err());
     shard.unlead();
     for pod in &mut shard.pods {

@@ -77,7 +77,7 @@ fn a_standby_that_refuses_queries_is_restarted_if_no_write_waits_for_it() {
         ("a-0", |shard| shard.detach("b-0"), ""),
         ("a-0", |shard| shard.is_paused = true, ""),
         ("a-0", |shard| shard.handovers.is_under_way = true, ""),
-        ("a-0", |shard| *shard = ShardState { rolls_pairs: true, ..shard_of(&[("a", 2)]) }, ""),
+        ("a-0", |shard| *shard = shard_of(&[("a", 2)]), ""),
     ];
     for (index, (pod, change, expected)) in cases.into_iter().enumerate() {
         let mut passes = Passes::new(shard(), change);

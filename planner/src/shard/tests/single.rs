@@ -24,7 +24,7 @@ fn it_is_replaced_and_backed_up_without_a_standby() {
     assert_eq!(outcome(single(), ShardState::outdate), "evict a-0");
     assert_eq!(outcome(single(), |shard| shard.password = Password::New), "change the password");
     assert_eq!(outcome(single(), |shard| shard.ask("b", Duration::ZERO)), "b from a-0, which leads");
-    let other = ShardState { durability: DurabilityPolicy::AtLeast2, rolls_pairs: true, ..single() };
+    let other = ShardState { durability: DurabilityPolicy::AtLeast2, ..single() };
     assert_eq!(outcome(other, ShardState::outdate), "AwaitingQuorum");
 }
 

@@ -3,7 +3,9 @@
 use kube::core::Status;
 use kube::core::response::StatusCause;
 use multigres_crds::kind::Kind;
-use multigres_crds::v1alpha1::MultigresCluster;
+use multigres_crds::v1alpha1::{
+    CHANGES_WAITING, ChangesStatus, MultigresCluster, MultigresClusterStatus, UpgradeStatus, condition,
+};
 use multigres_webhooks::document::path::FieldPath;
 use multigres_webhooks::document::schema::Schema;
 use multigres_webhooks::knowledge::impact::Impact;
@@ -29,6 +31,8 @@ pub struct Plan {
     pub effect: Effect,
     /// The consequences for pods and volumes.
     pub consequences: Vec<String>,
+    /// The cause for which earlier changes or an upgrade wait, and their consequences.
+    pub waiting: Option<(String, Vec<String>)>,
 }
 
 /// The change of an object.
@@ -72,7 +76,16 @@ pub fn plan(document: &Document, kind: Kind, live: Option<&Value>, answer: Answe
         validate::report_of(kind, stored.as_ref().unwrap_or(&document.object), live).unwrap_or_default();
     let warnings = warnings.into_iter().map(|message| Warning { rule: None, field: None, message }).collect();
     let judgment = Judgment::answered(document, Report { errors, warnings }, &own);
-    Ok(Plan { judgment, effect, consequences })
+    Ok(Plan { judgment, effect, consequences, waiting: live.and_then(waiting) })
+}
+
+/// The changes that wait in a live cluster.
+fn waiting(live: &Value) -> Option<(String, Vec<String>)> {
+    let status: MultigresClusterStatus = serde_json::from_value(live["status"].clone()).ok()?;
+    let changes = status.changes.filter(ChangesStatus::are_waiting)?;
+    let of_upgrade = status.upgrade.filter(UpgradeStatus::waits).map(|upgrade| upgrade.message);
+    let of_others = || Some(condition(&status.conditions, CHANGES_WAITING)?.message.clone());
+    Some((of_upgrade.filter(|message| !message.is_empty()).or_else(of_others)?, changes.waiting))
 }
 
 /// The fields that the API server objects to.

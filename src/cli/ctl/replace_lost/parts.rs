@@ -70,7 +70,7 @@ impl Part<'_> {
             ),
             Self::Etcd(etcd) => {
                 let left = pods.iter().filter(|pod| is_left(pod)).count();
-                (format!("etcd {}", etcd.name_any()), obstacle_of_etcd(etcd, left, pods.len()))
+                (format!("etcd {}", etcd.name_any()), obstacle_of_etcd(left, pods.len()))
             }
         };
         if let Some(obstacle) = obstacle {
@@ -145,16 +145,12 @@ fn obstacle_of_shard(
     Some(format!("{problem}; {way} (docs/disasters.md)"))
 }
 
-fn obstacle_of_etcd(etcd: &TopoServer, left: usize, members: usize) -> Option<String> {
-    let obstacle = if members > 1 && left < quorum(members) {
+fn obstacle_of_etcd(left: usize, members: usize) -> Option<String> {
+    (members > 1 && left < quorum(members)).then(|| {
         "too few members are left for a quorum; bring the node back, or start a new etcd \
          (docs/troubleshooting.md#etcd-has-lost-members)"
-    } else if etcd.spec.replaces_members() {
-        return None;
-    } else {
-        "its pods are too old for the replacement of a member; raise workloadRevision (docs/revisions.md)"
-    };
-    Some(obstacle.to_owned())
+            .to_owned()
+    })
 }
 
 #[cfg(test)]
@@ -217,9 +213,6 @@ mod tests {
         check(Part::Etcd(&etcd), &[0, 2], Some("too few members"));
         etcd.spec.replicas = 1;
         check(Part::Etcd(&etcd), &[0], None);
-        etcd.spec.pods.workload_revision = None;
-        check(Part::Etcd(&etcd), &[], None);
-        check(Part::Etcd(&etcd), &[0], Some("raise workloadRevision"));
     }
 
     #[test]

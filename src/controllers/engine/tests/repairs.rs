@@ -2,7 +2,6 @@
 
 use async_trait::async_trait;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
 use multigres_crds::{names, resolve};
 use serde_json::{Value, json};

@@ -74,8 +74,9 @@ pub async fn request_for(shard: &MultiShard, cx: &Context, type_: BackupType, fo
         .is_ok()
 }
 
-/// True once a full backup of the shard for this occasion is complete. Requests one, at most once a minute, unless one is open.
-pub async fn ensure_full(shard: &MultiShard, cx: &Context, occasion: &str) -> bool {
+/// True once a backup of the shard for an occasion such as `import-7` is complete. Requests one, at most once a minute,
+/// unless one is open.
+pub async fn ensure(shard: &MultiShard, cx: &Context, occasion: &str, type_: BackupType) -> bool {
     let (prefix, records) = (format!("{}-{occasion}-", shard.name_any()), records(shard, cx));
     let attempts = || records.iter().filter(|record| record.name_any().starts_with(&prefix));
     if attempts().any(|record| record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete)) {
@@ -84,8 +85,9 @@ pub async fn ensure_full(shard: &MultiShard, cx: &Context, occasion: &str) -> bo
     if attempts().all(|record| has_ended(record)) {
         prune(cx, &records).await;
         let name = format!("{prefix}{}", cx.clock.now().0.strftime("%d%H%M"));
-        if let Err(error) = create(cx, &record_of_shard(shard, name, "import", BackupType::Full)).await {
-            tracing::warn!("no backup is made after an import: {}", api_error::message(&error));
+        let schedule = occasion.split_once('-').map_or(occasion, |(kind, _)| kind);
+        if let Err(error) = create(cx, &record_of_shard(shard, name, schedule, type_)).await {
+            tracing::warn!(occasion, "no backup is made: {}", api_error::message(&error));
         }
     }
     false

@@ -4,7 +4,6 @@ mod watch;
 
 use std::time::Duration;
 
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_planner::shard::ShardState;
 use multigres_planner::succession::lsn;
@@ -14,6 +13,7 @@ use tokio::sync::watch::{Receiver, Sender, channel};
 use tokio_util::task::AbortOnDropHandle;
 
 use self::watch::{Fault, Observation, Test, Watch};
+use crate::controllers::child::upgrade;
 use crate::controllers::child::topology;
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
@@ -110,7 +110,7 @@ pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) {
             written: roles.written,
             replayed: standbys.filter_map(|(_, member)| lsn(&member.replayed)).max(),
             commits_wait: known.inspection.commits_wait(&it.pod),
-            shares_connections: !shard.spec.pods.has(Feature::PoolerRole),
+            shares_connections: upgrade::has_old_pods(shard, cx),
             test: it.test.as_ref().map(|(test, _)| test.borrow().clone()),
         };
         if let Some(member) = roles.members.get(&it.pod)

@@ -1,7 +1,6 @@
 //! Inspects the volume of each instance that has joined its shard. It reports WAL that a rewind has discarded, and finds out
 //! if the pooler uses its own role.
 
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shard::{Pod, ShardState};
 use serde::Deserialize;
@@ -41,12 +40,12 @@ pub fn awaits_role(shard: &MultiShard, cx: &Context, uid: &str) -> bool {
 
 /// Inspects the volumes that may have changed. After a failure, the next pass tries again.
 pub async fn inspect(shard: &MultiShard, cx: &Context, state: &ShardState) {
-    let (roles, wants_role) = (&state.roles, shard.spec.pods.has(Feature::PoolerRole));
+    let roles = &state.roles;
     let joined = || state.pods.iter().filter(|pod| roles.has_joined(&pod.name));
     let unread: Vec<&Pod> = cx.memory.with(shard, |known| {
         let read = &mut known.instances.joined;
         read.retain(|uid, _| joined().any(|pod| pod.uid == *uid));
-        let is_current = |volume: &Volume| volume.term == roles.term && (volume.has_role || !wants_role);
+        let is_current = |volume: &Volume| volume.term == roles.term && volume.has_role;
         joined().filter(|pod| !read.get(&pod.uid).is_some_and(is_current)).collect()
     });
     if state.writable_primary().is_none() || state.handovers.is_under_way {

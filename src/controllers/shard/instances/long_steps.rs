@@ -7,13 +7,13 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1;
 use kube::api::{Api, LogParams};
 use multigres_crds::kind::StoredObject;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::PoolerState;
 use multigres_planner::shard::{Pod, ShardState, Work};
 use multigres_planner::{Moment, Reason};
 use tokio::time::timeout;
 
+use crate::controllers::child::upgrade;
 use crate::controllers::child::topology;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
@@ -96,7 +96,8 @@ async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
             reading.step = step;
         }
         let failure = failure?;
-        if shard.spec.pods.has(Feature::FirstCopy) {
+        // The permission to replace the data reaches a pod through the ConfigMap.
+        if !upgrade::is_held(&shard) {
             known.planner.note_unrewindable(&pod.name, now);
         }
         (!std::mem::replace(&mut reading.is_explained, true)).then_some(failure)

@@ -15,6 +15,7 @@ use multigres_planner::upkeep::drill::{DrillStep, is_stuck, step};
 
 use super::job_message;
 use crate::build::{Manifest, restore};
+use crate::controllers::child::upgrade;
 use crate::controllers::child::wanted::{Wanted, missing};
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
@@ -42,6 +43,8 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
         wanted.kept.push(key.clone());
     }
     match step {
+        // Today's Job needs today's ConfigMap.
+        DrillStep::Begin if upgrade::is_held(shard) => {}
         DrillStep::Begin | DrillStep::Await => {
             wanted.kept.push(volume.clone());
             return missing(

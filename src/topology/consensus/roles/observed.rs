@@ -188,7 +188,7 @@ impl ObservedPooler {
     }
 
     /// True for a standby that was recruited for a later term than that of the primary, but never got a new primary.
-    /// It refuses to follow the current one. PostgreSQL may be down, because orchestrators before revision 9 restart it.
+    /// It refuses to follow the current one. PostgreSQL may be down, because the orchestrators of an earlier release restart it.
     pub(super) fn is_abandoned(&self, leader_term: i64) -> bool {
         let leads = self.status().is_some_and(|status| {
             matches!(status.postgres_status(), PostgresStatus::Promoting | PostgresStatus::Primary)

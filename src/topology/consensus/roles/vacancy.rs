@@ -72,7 +72,7 @@ pub fn vacancy(poolers: &[ObservedPooler], policy: DurabilityPolicy) -> Option<V
         recruited: observed.and_then(ObservedPooler::position),
     };
     let can_elect = can_elect(&ballots.iter().map(voter).collect::<Vec<_>>(), policy)
-        // A vote ends the replay of the archive. In older revisions, a voter may be a new copy of a backup without saying so.
+        // A vote ends the replay of the archive. In a pod of an earlier release, a voter may be a new copy of a backup without saying so.
         && voters().any(|voter| voter.has_followed() || voter.record.has_own_role)
         && !poolers.iter().any(ObservedPooler::is_being_promoted)
         && !half_promoted(poolers).is_some_and(ObservedPooler::can_vote);

@@ -83,8 +83,6 @@ impl World {
             unread_logs: unread.map(|(_, pod)| pod.uid.clone()).collect(),
             are_slots_unknown: !has_slots,
             missing_slots: lacking.map(|slot| (name(*slot), vec!["cdc".to_owned()])).collect(),
-            rolls_pairs: true,
-            has_readers: true,
             is_paused: false,
             is_stale: false,
             has_new_cohort: false,

@@ -7,19 +7,17 @@
 //! 2. The poolers open spare connections, and PostgreSQL gets the new password.
 //! 3. The connection Secret gets the new password at once.
 //!
-//! Poolers with a role of their own log in without a password, so their pods stay, and the first step is left out.
+//! Only pods of an earlier release need the first step. Today's poolers log in without a password, so their pods stay.
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
-use multigres_crds::kind::StoredObject;
-use multigres_crds::labels;
-use multigres_crds::revision::Feature;
 use multigres_crds::v1alpha1::{MultiShard, SecretKeyReference, Truth};
 use multigres_planner::Reason;
 use multigres_planner::logins::{is_verifier_of, pooler_password, set_password};
 use multigres_planner::shard::Wait;
 
 use crate::controllers::child::topology;
+use crate::controllers::child::upgrade::has_old_pods;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
@@ -70,20 +68,11 @@ pub async fn review(
 ) -> Option<Change> {
     Some(match accepts(shard, cx, password).await.transpose()? {
         Err(trouble) => Change::Blocked(Some(trouble)),
-        Ok(true) if is_new && needs_restart(shard, cx) && !is_recorded(shard, secret) => Change::Unrecorded,
+        Ok(true) if is_new && has_old_pods(shard, cx) && !is_recorded(shard, secret) => Change::Unrecorded,
         Ok(true) => Change::Done,
         Ok(false) if is_usable(password) => Change::Possible(password.to_owned()),
         Ok(false) => Change::Blocked(Some(mismatch(shard, UNUSABLE, true))),
     })
-}
-
-/// True if a pod reads the password only when it starts. The pass reads its pods only after the review, so that they are
-/// fresh for the planner.
-fn needs_restart(shard: &MultiShard, cx: &Context) -> bool {
-    let selector = labels::Labels::of_shard(&shard.spec.names()).selector();
-    let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &selector);
-    !shard.spec.pods.has(Feature::PoolerRole)
-        || pods.iter().any(|(_, pod)| !pod.has_label(labels::POOLER_ROLE, "true"))
 }
 
 async fn set(shard: &MultiShard, cx: &Context, password: &str) -> Result<(), Trouble> {
@@ -109,7 +98,7 @@ pub async fn apply(
     password: &str,
 ) -> Result<bool, Trouble> {
     let mut note = format!("PostgreSQL has the password of Secret {}", secret.name_any());
-    if needs_restart(shard, cx) {
+    if has_old_pods(shard, cx) {
         if !is_recorded(shard, secret) {
             record(shard, cx, secret);
             return Ok(false);

@@ -1,0 +1,61 @@
+//! A child's part in the rollout that follows an upgrade of the operator. `cluster/upgrade.rs` decides when that begins.
+
+use kube::ResourceExt;
+use kube::runtime::reflector::ObjectRef;
+use multigres_crds::kind::{ChildKind, StoredObject};
+use multigres_crds::labels::{self, Labels};
+use multigres_crds::migration;
+use multigres_crds::v1alpha1::{MultiShard, MultigresBackupStatus, UpgradePhase};
+
+use super::tenant::InCluster;
+use super::{Child, Context};
+use crate::build::Manifest;
+
+/// True while a child keeps the pod templates of an earlier release. Nobody would tell a standalone one when to stop.
+pub fn is_held<K: Child>(child: &K) -> bool {
+    !child.is_standalone() && migration::has_earlier_templates(K::CHILD_KIND, child.pods())
+}
+
+/// Lets the workloads of a held child keep their pod templates, and a shard the scripts and settings of these pods.
+pub fn hold<K: Child>(child: &K, cx: &Context, manifests: &mut [Manifest]) {
+    if !is_held(child) {
+        return;
+    }
+    let is_workload = |manifest: &Manifest| manifest.replicas().is_some();
+    // A workload that is created again has today's template, which needs today's scripts. The other pods can use them too.
+    let all_exist = manifests.iter().filter(|it| is_workload(it)).all(|it| cx.objects.get(&it.key()).is_some());
+    for manifest in manifests {
+        let has_scripts = K::CHILD_KIND == ChildKind::MultiShard && manifest.resource.kind == "ConfigMap";
+        manifest.keeps_pods = is_workload(manifest) || (has_scripts && all_exist);
+    }
+}
+
+/// True if an instance of a shard may lack an ability of today's pods. The label is the newest that tells pods apart.
+pub fn has_old_pods(shard: &MultiShard, cx: &Context) -> bool {
+    let selector = Labels::of_shard(&shard.spec.names()).selector();
+    let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &selector);
+    pods.iter().any(|(_, pod)| !pod.has_label(labels::POOLER_ROLE, "true"))
+}
+
+/// The occasion of the backup with which an upgrade ends.
+pub fn backup_occasion() -> String {
+    format!("upgrade-{}", migration::FORMAT)
+}
+
+/// True if the upgrade of a shard's cluster has reached that backup.
+pub fn awaits_backup(shard: &MultiShard, cx: &Context) -> bool {
+    let cluster = cx.stores.clusters.get(&ObjectRef::new(&shard.spec.cluster).within(shard.namespace_str()));
+    let phase = cluster.and_then(|cluster| Some(cluster.status.as_ref()?.upgrade.as_ref()?.phase));
+    phase == Some(UpgradePhase::BackingUp) && !shard.is_standalone()
+}
+
+/// True once a shard has that backup.
+pub fn has_backup(shard: &MultiShard, cx: &Context) -> bool {
+    let prefix = format!("{}-{}-", shard.name_any(), backup_occasion());
+    let found = cx.stores.backups.find(|record| {
+        record.namespace_str() == shard.namespace_str()
+            && record.name_any().starts_with(&prefix)
+            && record.status.as_ref().is_some_and(MultigresBackupStatus::is_complete)
+    });
+    found.is_some()
+}
