@@ -46,8 +46,6 @@ pub struct SeenPod {
     pub uid: Option<String>,
     pub node: Option<String>,
     pub state: PodState,
-    /// True if etcd has exited at least once and is not running now.
-    pub crashes: bool,
     /// True if the pod has an older template, and is not being deleted.
     pub is_outdated: bool,
     /// True if the pod exists, and its etcd has either never run or has exited before.
@@ -169,11 +167,11 @@ async fn pods(server: &TopoServer, cx: &Context, peers: &[Peer], revision: Optio
     };
     let seen = |peer: &Peer| {
         let pod = pods.iter().find(|pod| pod.name_any() == peer.name);
-        let (state, crashes) = pod.map_or_default(observe_pod);
+        let state = pod.map_or_default(observe_pod);
         let (uid, is_outdated) = (pod.and_then(ResourceExt::uid), pod.is_some_and(is_outdated));
         let has_failed_to_start = pod.is_some_and(has_failed_to_start);
         let node = pod.and_then(pods::node_of).cloned();
-        SeenPod { peer: peer.clone(), uid, node, state, crashes, is_outdated, has_failed_to_start }
+        SeenPod { peer: peer.clone(), uid, node, state, is_outdated, has_failed_to_start }
     };
     peers.iter().map(seen).collect()
 }
@@ -184,10 +182,9 @@ fn has_failed_to_start(pod: &Pod) -> bool {
         && !containers.any(|one| one.name == ETCD && one.started == Some(true) && one.restart_count == 0)
 }
 
-/// The state of a pod, and true if its etcd has exited before and is not running now.
-fn observe_pod(pod: &Pod) -> (PodState, bool) {
+fn observe_pod(pod: &Pod) -> PodState {
     let Some(status) = pod.status.as_ref().filter(|_| pod.metadata.deletion_timestamp.is_none()) else {
-        return Default::default();
+        return PodState::default();
     };
     let mut conditions = status.conditions.iter().flatten();
     let ready = conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True");
@@ -198,7 +195,7 @@ fn observe_pod(pod: &Pod) -> (PodState, bool) {
     let last = container.and_then(|container| container.last_state.as_ref());
     let ended = [state, last].into_iter().flatten().find_map(|state| state.terminated.as_ref());
     let last_message = ended.and_then(|ended| ended.message.as_deref()).unwrap_or_default();
-    (PodState::of(ready, running, last_message), !running && ended.is_some())
+    PodState::of(ready, running, last_message)
 }
 
 #[cfg(test)]
@@ -225,20 +222,20 @@ mod tests {
             json!({ "containerStatuses": [container] })
         };
         for (status, expected) in [
-            (json!({}), (PodState::Down, false)),
-            (json!({ "conditions": [{ "type": "Ready", "status": "True" }] }), (PodState::Ready, false)),
-            (etcd(waiting.clone(), ended.clone()), (PodState::Empty, true)),
-            (etcd(ended.clone(), json!({})), (PodState::Empty, true)),
-            (etcd(running, ended.clone()), (PodState::Down, false)),
-            (etcd(waiting.clone(), json!({})), (PodState::Down, false)),
+            (json!({}), PodState::Down),
+            (json!({ "conditions": [{ "type": "Ready", "status": "True" }] }), PodState::Ready),
+            (etcd(waiting.clone(), ended.clone()), PodState::Empty),
+            (etcd(ended.clone(), json!({})), PodState::Empty),
+            (etcd(running, ended.clone()), PodState::Down),
+            (etcd(waiting.clone(), json!({})), PodState::Down),
             // The last run counts, not an earlier one.
-            (etcd(json!({ "terminated": { "exitCode": 1 } }), ended.clone()), (PodState::Down, true)),
+            (etcd(json!({ "terminated": { "exitCode": 1 } }), ended.clone()), PodState::Down),
         ] {
             assert_eq!(observe_pod(&pod(&status)), expected, "{status}");
         }
         let mut deleted = pod(&etcd(waiting, ended));
         deleted.metadata.deletion_timestamp = serde_json::from_value(json!("2026-01-01T00:00:00Z")).unwrap();
-        assert_eq!(observe_pod(&deleted), (PodState::Down, false));
+        assert_eq!(observe_pod(&deleted), PodState::Down);
     }
 
     #[test]

@@ -14,7 +14,7 @@ use super::source::Source;
 use crate::cli::ctl::kubectl;
 use crate::cli::ctl::session::Session;
 
-/// Path of the log in the container that runs PostgreSQL, before revision 6.
+/// Path of the log in a pod of an earlier release, which does not name it.
 const FILE: &str = "/data/pg_data/postgresql.log";
 /// Maximum number of earlier lines. There is a limit because that file grows without one.
 const MOST: i64 = 100_000;
