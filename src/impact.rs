@@ -190,8 +190,7 @@ impl ImpactCalculator {
     fn all(&self, changes: Changes, old: &MultigresCluster, new: &MultigresCluster) -> BTreeSet<Line> {
         let Changes { before, after, served } = changes;
         let (parameters, reloads) = settings::changed(&before, &after, [old, new]);
-        let reasons =
-            Reasons { parameters, outages: outages(&before, &after) };
+        let reasons = Reasons { parameters, outages: outages(&before, &after) };
         let mut consequences = release::released(&before, new);
         consequences.extend(reloads);
         consequences.extend(roots::departures(&served, &after, new));

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-all, e2e, upgrade FROM=2c2692a, upgrade FROM=2c53765c, upgrade FROM=81d183f5, upgrade FROM=3468b493, upgrade FROM=7c464ec2]
+        target: [test-all, e2e, upgrade FROM=2c2692a, upgrade FROM=2c53765c, upgrade FROM=81d183f5, upgrade FROM=3468b493, upgrade FROM=7c464ec2, upgrade FROM=3f2164ad]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:

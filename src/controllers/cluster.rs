@@ -150,7 +150,15 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
     // Changes of an external etcd trigger no reconciliation, so it is polled.
     let external_poll = (!view.topology_managed).then_some(POLL_INTERVAL);
     let cache_poll = cache_poll(&applied.uncached);
-    let polls = [external_poll, bring_up_ends, sharing.next_poll, window_opens, upgrade_poll, status_delay, cache_poll];
+    let polls = [
+        external_poll,
+        bring_up_ends,
+        sharing.next_poll,
+        window_opens,
+        upgrade_poll,
+        status_delay,
+        cache_poll,
+    ];
     let next_poll = polls.into_iter().flatten().min();
     Ok(Some(cx.next_reconciliation(Kind::Cluster, &uid, &troubles, next_poll)))
 }

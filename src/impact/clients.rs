@@ -36,8 +36,8 @@ pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
         let Some(new) = after.iter().find(|new| new.spec.database == old.spec.database) else { continue };
         let (old, new) = (&old.spec, &new.spec);
         revoked.extend(roles(old, new).into_iter().map(|line| (Disruption::Revoked, line)));
-        let rules =
-            (old.pg_hba != new.pg_hba).then(|| "pgHba: other rules decide who can log in; open sessions stay".to_owned());
+        let rules = (old.pg_hba != new.pg_hba)
+            .then(|| "pgHba: other rules decide who can log in; open sessions stay".to_owned());
         let changes = secrets(old, new).into_iter().chain(services(old, new)).chain(rules);
         lines.extend(changes.map(|change| format!("database {:?}: {change}", new.database)));
     }

@@ -241,7 +241,10 @@ fn add_shared<K: Build + ChildType + HasSpec<Spec: PartialEq>>(
             ));
         }
         for (part, manifest) in &known[known.len() - 1 - age.unwrap_or(0)].1 {
-            parts.insert(part.in_shard(shard.clone()), Built { section, manifest: Rc::clone(manifest), has_earlier_template });
+            parts.insert(
+                part.in_shard(shard.clone()),
+                Built { section, manifest: Rc::clone(manifest), has_earlier_template },
+            );
         }
     }
 }

@@ -22,7 +22,7 @@ use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, POSTGRES_LOG, is_rea
 use crate::exits::Exits;
 use crate::report::Report;
 use crate::scenarios;
-use crate::scenarios::upgrade::{earlier_build, output};
+use crate::scenarios::upgrade::{earlier_build, earlier_build_knows, output};
 
 /// The binary under test.
 pub const OPERATOR: &str = env!("CARGO_BIN_EXE_multigres-operator");
@@ -258,10 +258,7 @@ pub fn two_cells() -> Manifest {
     let claim = "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}";
     let limited =
         "{accessModes: [ReadWriteOnce], storageClassName: limited, resources: {requests: {storage: 1000Mi}}}";
-    let known = |line: &'static str, field: &str| {
-        let lacks_field = |build: PathBuf| output(&build, &["crds"]).is_ok_and(|crds| !crds.contains(field));
-        if earlier_build().is_some_and(lacks_field) { "" } else { line }
-    };
+    let known = |line: &'static str, field: &str| if earlier_build_knows(field) { line } else { "" };
     let stays = known(STAYS, "afterSeconds");
     let text = in_databases(&text, known(SHARED_BACKUPS, "backupServer"));
     Manifest {

@@ -41,7 +41,7 @@ use tokio::time::error::Elapsed;
 
 use bench::Bench;
 use report::Report;
-use scenarios::upgrade::earlier_build;
+use scenarios::upgrade::{earlier_build, earlier_build_knows};
 use scenarios::{SCENARIOS, Scenario};
 
 /// The bench, which the first scenario starts.
@@ -66,7 +66,7 @@ impl Runner {
         let mut shared = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
         let began = Instant::now();
         let mut result = self.attempt(scenario, &mut shared)?;
-        let is_of_earlier_build = earlier_build().is_some() && !scenario.name.starts_with("upgrade::");
+        let is_of_earlier_build = earlier_build().is_some() && !scenario.is_upgrade();
         if !soak::is_wanted() && !is_of_earlier_build && result.as_ref().is_err_and(is_timeout) {
             // On a busy machine, any step can exceed its time limit. A soak run counts such failures.
             eprintln!("retrying on a new cluster after a timeout: {}", scenario.name);
@@ -166,10 +166,13 @@ fn main() -> ExitCode {
     });
     let is_due = |scenario: &&Scenario| {
         // An upgrade needs an earlier build. Other scenarios run on that only if they are named.
-        let is_upgrade = scenario.name.starts_with("upgrade::");
+        let is_upgrade = scenario.is_upgrade();
+        // Later releases do not create such a cluster.
+        let is_possible =
+            !scenario.name.ends_with("shared_gateways") || !earlier_build_knows("defaultDatabase");
         let fits_build = if earlier_build().is_some() { is_upgrade || !only.is_empty() } else { !is_upgrade };
         let is_selected = only.split(',').any(|text| scenario.name.contains(text));
-        is_selected && fits_build && (scenario.soaks || !soak::is_wanted())
+        is_selected && fits_build && is_possible && (scenario.soaks || !soak::is_wanted())
     };
     let trials = SCENARIOS.iter().filter(is_due).map(|scenario| {
         let runner = Arc::clone(&runner);

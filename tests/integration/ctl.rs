@@ -18,22 +18,22 @@ use crate::samples::{SMALL, condition, converged, small};
 use crate::units::SHARDED;
 
 /// The plugin in a namespace, with the kubeconfig of a user.
-struct Person {
+pub struct Person {
     plugin: Plugin,
     namespace: String,
 }
 
 /// Result of a command.
 #[derive(Debug)]
-struct CommandResult {
+pub struct CommandResult {
     code: Option<i32>,
-    out: String,
+    pub out: String,
     err: String,
 }
 
 impl Person {
     /// The plugin with the rights of an administrator.
-    fn of(namespace: &Namespace<'_>) -> Self {
+    pub fn of(namespace: &Namespace<'_>) -> Self {
         Self::with(namespace.installation.control_plane.kubeconfig(), &namespace.name)
     }
 
@@ -51,7 +51,7 @@ impl Person {
         command
     }
 
-    fn run(&self, args: &[&str]) -> CommandResult {
+    pub fn run(&self, args: &[&str]) -> CommandResult {
         let output = self.command(args).output().unwrap();
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
         CommandResult { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
@@ -59,7 +59,7 @@ impl Person {
 
     /// Runs a command that must succeed, and returns its output.
     #[track_caller]
-    fn must(&self, args: &[&str]) -> String {
+    pub fn must(&self, args: &[&str]) -> String {
         let result = self.run(args);
         assert_eq!(result.code, Some(0), "{args:?}: {result:?}");
         result.out
@@ -67,7 +67,7 @@ impl Person {
 
     /// Runs a command that must fail with this text in its message.
     #[track_caller]
-    fn fails(&self, args: &[&str], part: &str) {
+    pub fn fails(&self, args: &[&str], part: &str) {
         let result = self.run(args);
         assert!(
             result.code == Some(2) && result.err.contains(part),
@@ -76,7 +76,7 @@ impl Person {
     }
 
     /// Writes a manifest, and returns its name for the option `-f`.
-    fn file(&self, name: &'static str, manifest: &str) -> &'static str {
+    pub fn file(&self, name: &'static str, manifest: &str) -> &'static str {
         fs::write(self.plugin.directory().join(name), manifest).unwrap();
         name
     }

@@ -44,5 +44,6 @@ mod time_limits;
 mod topology;
 mod turndown;
 mod units;
+mod upgrade;
 mod waiting;
 mod webhook_configuration;

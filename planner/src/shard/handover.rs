@@ -221,8 +221,7 @@ fn attempt(
     let from = primary(shard).filter(|pod| !pod.has_old_password)?;
     let to = successor(shard, from, to)?;
     let attempts = tenure.attempts_for(&cause);
-    if !shard.now.is_due(attempts.map(|attempts| attempts.last), RETRY_INTERVAL)
-    {
+    if !shard.now.is_due(attempts.map(|attempts| attempts.last), RETRY_INTERVAL) {
         return Some(Err(Wait::JustElected));
     }
     if !cause.is_urgent() && !shard.now.is_due(tenure.password_changed, PASSWORD_SPREADS) {

@@ -202,9 +202,7 @@ impl Guard {
                 let new_cohort = shard.has_new_cohort.then_some(Wait::NewCohort);
                 pod(&|pod| pod.ready_for < pause).map(Wait::JustReady).or(new_cohort)
             }
-            Self::CopiesOrPair if shard.durability.is_single() || shard.is_pair() => {
-                None
-            }
+            Self::CopiesOrPair if shard.durability.is_single() || shard.is_pair() => None,
             Self::Copies | Self::CopiesOrPair => {
                 (!shard.has_copies_without(leaving)).then(|| Wait::Copies(leaving.to_owned()))
             }

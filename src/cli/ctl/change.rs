@@ -126,7 +126,9 @@ pub async fn proceed(session: &Session, ProceedArgs { name }: &ProceedArgs) -> E
     if let Some(upgrade) = upgrade.filter(|upgrade| !upgrade.can_proceed()) {
         bail!("{name} cannot proceed. {}", upgrade.message);
     }
-    if !(has_windows || rehearses || upgrade.is_some()) || (is_known && condition(&status.conditions, CHANGES_WAITING).is_none()) {
+    if !(has_windows || rehearses || upgrade.is_some())
+        || (is_known && condition(&status.conditions, CHANGES_WAITING).is_none())
+    {
         print_line(&format!("{name}: nothing waits for a window or a rehearsal"))?;
         return Ok(ExitCode::SUCCESS);
     }

@@ -76,7 +76,8 @@ pub async fn bucket_credentials(shard: &MultiShard, cx: &Context) -> Option<Read
     let before = shard.status.as_ref().and_then(|status| status.bucket_credentials.as_ref());
     let s3 = shard.spec.backup.s3.as_ref().filter(|_| !shard.spec.paused);
     let Some(secret) = s3.and_then(|s3| s3.credentials_secret_ref.as_ref()) else { return before.cloned() };
-    let event = Some((EventReason::CredentialsChanged, "instances use the new credentials without a restart"));
+    let event =
+        Some((EventReason::CredentialsChanged, "instances use the new credentials without a restart"));
     let keys = s3?.key_names();
     let read = |uid: &str, secret: &Secret| of_bucket(keys, uid, secret);
     let reading = check(shard, cx, &cx.memory.read_secrets, &secret.name, before, event, read).await;

@@ -23,7 +23,8 @@ pub fn hold<K: Child>(child: &K, cx: &Context, manifests: &mut [Manifest]) {
     }
     let is_workload = |manifest: &Manifest| manifest.replicas().is_some();
     // A workload that is created again has today's template, which needs today's scripts. The other pods can use them too.
-    let all_exist = manifests.iter().filter(|it| is_workload(it)).all(|it| cx.objects.get(&it.key()).is_some());
+    let all_exist =
+        manifests.iter().filter(|it| is_workload(it)).all(|it| cx.objects.get(&it.key()).is_some());
     for manifest in manifests {
         let has_scripts = K::CHILD_KIND == ChildKind::MultiShard && manifest.resource.kind == "ConfigMap";
         manifest.keeps_pods = is_workload(manifest) || (has_scripts && all_exist);

@@ -32,7 +32,10 @@ pub struct Turn(Mutex<Option<ObjectRef<MultigresCluster>>>);
 
 /// Writes the former values into the spec of a cluster that an earlier release has stored. Returns the cluster with them,
 /// also if the write has failed. None if nothing is missing.
-pub async fn migrate(cluster: &MultigresCluster, cx: &Context) -> Option<(MultigresCluster, Option<Trouble>)> {
+pub async fn migrate(
+    cluster: &MultigresCluster,
+    cx: &Context,
+) -> Option<(MultigresCluster, Option<Trouble>)> {
     let values = migration::is_unmigrated(cluster).then(|| migration::former_values(&cluster.spec))?;
     if values == json!({}) {
         return None;
@@ -60,9 +63,11 @@ pub async fn hold(
     let recorded = cluster.status.as_ref().and_then(|status| status.upgrade.as_ref());
     // The children are copied only for a cluster that may need an upgrade.
     let running = has_earlier_children(cluster, cx).then(|| window::running(cluster, cx, children));
-    let waiting = running.as_ref().and_then(|running| window::postponed(cluster, &cx.environment, running, children));
+    let waiting =
+        running.as_ref().and_then(|running| window::postponed(cluster, &cx.environment, running, children));
     let (Some(running), Some((mut held, waiting))) = (running, waiting) else {
-        let upgrade = recorded.and_then(|recorded| phase::after(cluster, recorded, || lacks_backup(cluster, cx)));
+        let upgrade =
+            recorded.and_then(|recorded| phase::after(cluster, recorded, || lacks_backup(cluster, cx)));
         if upgrade.as_ref().is_some_and(|upgrade| upgrade.phase == UpgradePhase::RollingOut) {
             keep_gateway_in_secrets(&window::running(cluster, cx, children), children);
         }
@@ -103,7 +108,12 @@ fn has_earlier_children(cluster: &MultigresCluster, cx: &Context) -> bool {
 }
 
 /// The first step that a person must take before the pods can be replaced.
-async fn obstacle(cluster: &MultigresCluster, cx: &Context, running: &Children, wanted: &Children) -> Obstacle {
+async fn obstacle(
+    cluster: &MultigresCluster,
+    cx: &Context,
+    running: &Children,
+    wanted: &Children,
+) -> Obstacle {
     if migration::shares_gateways(&cluster.spec, &running.shards) {
         return Obstacle::Step(migration::CHOOSE_DATABASE.to_owned());
     }
@@ -112,13 +122,21 @@ async fn obstacle(cluster: &MultigresCluster, cx: &Context, running: &Children, 
         let Some(wanted) = same(wanted, shard) else { continue };
         let selector = Labels::of_shard(&shard.spec.names()).selector();
         let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &selector);
-        let nodes: BTreeSet<_> = pods.iter().filter_map(|(_, pod)| pod.instance.as_ref()?.placement.node.as_ref()).collect();
+        let nodes: BTreeSet<_> =
+            pods.iter().filter_map(|(_, pod)| pod.instance.as_ref()?.placement.node.as_ref()).collect();
         if let Some(step) = migration::step_for_backups(&shard.spec, &wanted.spec, nodes.len()) {
             return Obstacle::Step(step);
         }
-        let Some(query) = migration::privileged_roles(&shard.spec).filter(|_| shard.is_initialized()) else { continue };
-        match topology::execute(shard, cx, query.to_owned()).await.map(|roles| roles.filter(|it| !it.is_empty())) {
-            Ok(Some(roles)) => return Obstacle::Step(migration::step_for_roles(&shard.spec.database, &roles)),
+        let Some(query) = migration::privileged_roles(&shard.spec).filter(|_| shard.is_initialized()) else {
+            continue;
+        };
+        match topology::execute(shard, cx, query.to_owned())
+            .await
+            .map(|roles| roles.filter(|it| !it.is_empty()))
+        {
+            Ok(Some(roles)) => {
+                return Obstacle::Step(migration::step_for_roles(&shard.spec.database, &roles));
+            }
             Ok(None) => {}
             Err(_) => found = Obstacle::Unknown,
         }
@@ -146,7 +164,10 @@ fn keep_gateway_in_secrets(running: &Children, wanted: &mut Children) {
 /// A shard with data that lacks the backup with which the upgrade ends.
 fn lacks_backup(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
     let shards = cx.stores.controlled_children(cluster).shards;
-    shards.iter().find(|shard| shard.is_initialized() && !upgrade::has_backup(shard, cx)).map(ResourceExt::name_any)
+    shards
+        .iter()
+        .find(|shard| shard.is_initialized() && !upgrade::has_backup(shard, cx))
+        .map(ResourceExt::name_any)
 }
 
 /// Takes the turn, or returns the cluster that has it. A paused cluster has none, because its rollout stands still.

@@ -39,7 +39,8 @@ pub fn hold(cluster: &MultigresCluster, cx: &Context, children: &mut Children) -
 /// The children that a cluster controls, or adopts for the wanted ones.
 pub fn running(cluster: &MultigresCluster, cx: &Context, wanted: &Children) -> Children {
     let mut existing = cx.stores.controlled_children(cluster);
-    let all = children_by!(K => cx.stores.of::<K>().of_cluster(cluster).into_iter().map(Arc::unwrap_or_clone));
+    let all =
+        children_by!(K => cx.stores.of::<K>().of_cluster(cluster).into_iter().map(Arc::unwrap_or_clone));
     adopt(&mut existing, wanted, &all);
     existing
 }
@@ -64,7 +65,10 @@ fn disruptions(
 ) -> Vec<String> {
     let calculator = ImpactCalculator { environment: environment.clone() };
     let all = calculator.between(held.clone(), wanted.clone(), cluster).into_iter();
-    without_derived_names(cluster, readable(all.filter(|consequence| consequence.severity >= Severity::Disruptive)))
+    without_derived_names(
+        cluster,
+        readable(all.filter(|consequence| consequence.severity >= Severity::Disruptive)),
+    )
 }
 
 /// The decision of [`hold`]. `running` is the result of [`running`] for some desired children.

@@ -19,7 +19,9 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::v1alpha1::{BackupType, MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition};
+use multigres_crds::v1alpha1::{
+    BackupType, MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition,
+};
 use multigres_planner::backup::part;
 use multigres_planner::backup::survey::Chain;
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, Backups, Decision, ShardState};

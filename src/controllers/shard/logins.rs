@@ -162,8 +162,8 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         Ok(plan) => plan,
         Err(trouble) => return LoginReport { roles: None, troubles: [troubles, vec![trouble]].concat() },
     };
-        // After a failure, `archive_timeout` does this.
-        drop(topology::execute(shard, cx, ARCHIVE_VOTES.to_owned()).await);
+    // After a failure, `archive_timeout` does this.
+    drop(topology::execute(shard, cx, ARCHIVE_VOTES.to_owned()).await);
     wanted.retain(|wanted| !plan.refused.iter().chain(&plan.waiting).any(|name| name == wanted.name));
     if let Some(role) = plan.waiting.first() {
         troubles.push(Trouble::passing(

@@ -48,7 +48,9 @@ pub async fn keep_up(
         (_, Some(next)) if is_settled && may_move(server, cx, seen) => relocate(server, cx, &next).await,
         _ => Ok(()),
     };
-    report.troubles.extend(lost_volumes::together(lost.iter().map(|lost| lost.trouble(server, "etcd has a quorum"))));
+    report
+        .troubles
+        .extend(lost_volumes::together(lost.iter().map(|lost| lost.trouble(server, "etcd has a quorum"))));
     report.troubles.extend(result.err());
     report.conditions.extend(condition);
 }

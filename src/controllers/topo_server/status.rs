@@ -125,14 +125,7 @@ mod tests {
     fn seen(states: [PodState; 3]) -> EtcdObservation {
         let pod = |(index, state): (usize, PodState)| {
             let peer = Peer { name: format!("m-{index}"), url: format!("http://m-{index}") };
-            SeenPod {
-                peer,
-                uid: None,
-                node: None,
-                state,
-                is_outdated: false,
-                has_failed_to_start: false,
-            }
+            SeenPod { peer, uid: None, node: None, state, is_outdated: false, has_failed_to_start: false }
         };
         let pods: Vec<_> = states.into_iter().enumerate().map(pod).collect();
         let ready = pods.iter().filter(|pod| pod.state == PodState::Ready).count();

@@ -109,7 +109,9 @@ fn lost_volumes(children: &[ChildState<'_>]) -> Option<ConditionState> {
 fn waiting(view: &ClusterView) -> Option<ConditionState> {
     let changes = view.changes.as_ref()?;
     let what = changes.waiting.first()?;
-    if let Some(upgrade) = view.upgrade.as_ref().filter(|upgrade| !upgrade.message.is_empty() && upgrade.waits()) {
+    if let Some(upgrade) =
+        view.upgrade.as_ref().filter(|upgrade| !upgrade.message.is_empty() && upgrade.waits())
+    {
         let reason = match upgrade.phase {
             UpgradePhase::Blocked => Reason::UpgradeBlocked,
             UpgradePhase::AwaitingApproval => Reason::AwaitingApproval,

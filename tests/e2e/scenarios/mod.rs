@@ -130,6 +130,11 @@ macro_rules! soak {
 }
 
 impl Scenario {
+    /// True if it begins with an earlier release of the operator.
+    pub fn is_upgrade(&self) -> bool {
+        self.name.starts_with("upgrade::") || self.name.contains("::an_upgrade_")
+    }
+
     /// The same scenario on nodes of its own.
     const fn on(self, nodes: fn() -> NodeOptions) -> Self {
         Self { own_nodes: Some(nodes), ..self }
@@ -358,6 +363,11 @@ pub const SCENARIOS: &[Scenario] = &[
         "Two databases fail over under open sessions"
     ),
     scenario!(
+        neighbors::an_upgrade_separates_shared_gateways,
+        "Two stored databases get gateways of their own"
+    )
+    .on(NodeOptions::default),
+    scenario!(
         rollout::an_exporter_that_never_ran_is_replaced,
         "An exporter whose image never existed is replaced"
     ),
@@ -365,10 +375,12 @@ pub const SCENARIOS: &[Scenario] = &[
         replicas::replicas_are_replaced_and_killed,
         "The operator's replicas are replaced, and killed, while users change clusters"
     ),
-    scenario!(
-        upgrade::the_operator_is_upgraded_and_downgraded,
-        "The operator is upgraded from an earlier build, and downgraded"
-    ),
+    scenario!(upgrade::a_cluster_gets_todays_pods, "The operator is upgraded under writes")
+        .on(NodeOptions::default),
+    scenario!(upgrade::a_closed_window_restarts_nothing, "An upgrade waits for its window")
+        .on(NodeOptions::default),
+    scenario!(upgrade::retained_volumes_open, "The volumes of an earlier release are opened")
+        .on(NodeOptions::default),
     scenario!(shards::two_shards_serve, "A database has two shards"),
     scenario!(shards::the_proposals_shards_serve, "The sharded manifest of the proposal"),
     scenario!(

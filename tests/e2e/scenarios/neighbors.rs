@@ -1,6 +1,7 @@
 //! Two databases in one cluster.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use futures::FutureExt;
@@ -8,13 +9,14 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::{MultiShard, Truth, condition};
+use multigres_crds::v1alpha1::{MultiShard, SHARED_GATEWAYS, Truth, UpgradePhase, condition};
 use testbed::Node;
 use tokio_postgres::{Client, SimpleQueryMessage};
 
 use super::replicas::restarts;
+use super::upgrade::upgrade_operator;
 use crate::bench::{Bench, delete_namespace, two_cells};
-use crate::cluster::{Manifest, PATIENCE, POSTGRES};
+use crate::cluster::{Manifest, PATIENCE, POSTGRES, create_namespace, patiently};
 use crate::connection::Connection;
 use crate::idle::{self, until};
 use crate::journal::{Gateway, Journal};
@@ -26,6 +28,9 @@ const ORDERS: &str = "orders_db";
 const READS: u16 = 5433;
 /// Number of further writes that a step waits for.
 const WRITES: i64 = 50;
+/// Runs SQL in the PostgreSQL of a pod, without a gateway.
+const LOCAL_SQL: &str =
+    r#"PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") psql -h /data/pg_sockets -U postgres -Atc "$1" "$0""#;
 
 /// A database is added and removed without a restart of the other. Sessions stay in their database through failovers
 /// of both, and after the cluster is created again over its volumes with the templates in the other order.
@@ -80,6 +85,59 @@ pub async fn each_client_reaches_only_its_database(bench: &mut Bench) -> anyhow:
     until("the pods of the removed database are gone", are_gone).await?;
     ensure!(pods(node, "").await? == kept, "pods restarted for a removed database");
     delete_namespace(node, NAMESPACE).await
+}
+
+/// An earlier release has put two databases behind the same gateways. The cluster is not Ready, and its upgrade waits. With
+/// `defaultDatabase`, the database that the gateways lead to moves away, and no row is lost.
+pub async fn an_upgrade_separates_shared_gateways(bench: &mut Bench) -> anyhow::Result<()> {
+    let (node, report) = (&bench.node, &bench.report);
+    let (client, kubectl) = (node.client(), node.kubectl());
+    let mut stored = manifest(&[USERS, ORDERS], USERS);
+    create_namespace(node, NAMESPACE).await?;
+    kubectl.must_with_stdin(["apply", "-f", "-"], &stored.text).await?;
+    for database in [USERS, ORDERS] {
+        let sql = format!("create table kept as select '{database}' as origin from generate_series(1, 100)");
+        let pod = primary(node, database, "").await?;
+        kubectl
+            .must([
+                "-n", NAMESPACE, "exec", &pod, "-c", "pgctld", "--", "sh", "-c", LOCAL_SQL, database, &sql,
+            ])
+            .await?;
+    }
+    let before = pods(node, "").await?;
+    upgrade_operator(node, report).await?;
+    let is_blocked = || async {
+        let upgrade = idle::status(&client, &stored).await?.upgrade?;
+        (upgrade.phase == UpgradePhase::Blocked).then_some(upgrade.message)
+    };
+    let step = until("the upgrade names its step", || is_blocked().boxed()).await?;
+    ensure!(step.contains("spec.databases.defaultDatabase"), "{step}");
+    ensure!(pods(node, "").await? == before, "pods changed before the step");
+    // The gateways lead to the primary with the highest term.
+    fail_over(node, ORDERS).await?;
+    let status = until("the status is current", || idle::status(&client, &stored).boxed()).await?;
+    let ready = condition(&status.conditions, "Ready").context("it has no condition Ready")?;
+    ensure!((ready.status.as_str(), ready.reason.as_str()) == ("False", SHARED_GATEWAYS), "{ready:?}");
+    report.note(&ready.message);
+
+    stored.text =
+        stored.text.replacen("  databases:\n", &format!("  databases:\n    defaultDatabase: {USERS}\n"), 1);
+    let began = Instant::now();
+    kubectl.must_with_stdin(["apply", "-f", "-"], &stored.text).await?;
+    let has_ended =
+        || async { idle::status(&client, &stored).await.filter(|status| status.upgrade.is_none()) };
+    patiently(|| until("the upgrade has ended", || has_ended().boxed())).await?;
+    apply(bench, &stored).await?;
+    report.time("From defaultDatabase to Ready", began.elapsed());
+    for database in [USERS, ORDERS] {
+        let tenant = Tenant::connect(node, database).await?;
+        let kept =
+            value(&tenant.session(POSTGRES).await?, "select count(*) || ' of ' || min(origin) from kept")
+                .await?;
+        ensure!(kept == format!("100 of {database}"), "{database} has {kept}");
+        tenant.finish().await?;
+    }
+    Ok(())
 }
 
 /// A client that writes to a table with the name of its database, with the data in the connection Secret.

@@ -1,5 +1,5 @@
-//! The operator is upgraded from an earlier build and downgraded again, while users change clusters and a client
-//! writes.
+//! The operator is upgraded from an earlier release, while users change clusters and a client writes. Only
+//! `make upgrade FROM=COMMIT` runs these scenarios.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,107 +8,224 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
-use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::ListParams;
-use multigres_crds::revision::{NEWEST, REVISION_6};
-use serde_json::json;
-use testbed::{Image, Kubectl};
-use tokio::time::{sleep, timeout};
+use multigres_crds::migration::FORMAT;
+use multigres_crds::v1alpha1::{MultigresBackup, MultigresBackupStatus, UpgradePhase};
+use multigres_operator::build::{self, Environment};
+use serde_json::{Value, json};
+use testbed::{Image, Node};
+use tokio::time::sleep;
 
-use super::backups::{completed, request};
+use super::backups::{backed_up, completed, request};
+use super::failover::{another_primary, kill_instance, primary};
 use super::replicas::{SOME, are_replaced, restarts};
 use super::repository::{journal_is_restored, keep_journal};
-use super::rollout::rolled_out;
-use crate::bench::{Bench, OPERATOR, OPERATOR_IMAGE};
+use super::restore::read;
+use crate::bench::{Bench, OPERATOR, SHARED_BACKUPS, two_cells};
 use crate::buckets::serve_buckets;
-use crate::cluster::{Cluster, INTERVAL, PATIENCE};
+use crate::cluster::{Cluster, Manifest, PATIENCE, Seen};
+use crate::connection::Connection;
 use crate::episode::Episode;
-use crate::patients::Patients;
 use crate::report::Report;
 use crate::reviews::Reviews;
 
 /// Image of this build, beside that of the earlier one.
 const NEW_IMAGE: &str = "localhost/multigres/multigres-operator:new";
-/// A location of backups for the reviewed cluster. Operators from before the schedules need it: see UPGRADING.md.
+/// A location of backups for the reviewed cluster, which the first release demands beside the schedules of later ones.
 const BACKUP: &str = "  backup: {s3: {bucket: backups, region: eu-central-1}}\n";
 /// Time in which the operator would have started to replace pods.
-const QUIET: Duration = Duration::from_secs(10);
+const QUIET: Duration = Duration::from_secs(15);
 
 /// Path of the earlier build, which `make upgrade` sets.
 pub fn earlier_build() -> Option<PathBuf> {
     std::env::var_os("UPGRADE_FROM").filter(|path| !path.is_empty()).map(PathBuf::from)
 }
 
-/// During the upgrade and the downgrade, no review fails and no pod of a cluster restarts. The steps are those of
-/// UPGRADING.md. The new build restores a backup of the earlier one, and moves a cluster of revision 6 or later to the newest.
-pub async fn the_operator_is_upgraded_and_downgraded(bench: &mut Bench) -> anyhow::Result<()> {
-    let earlier = earlier_build().context("only `make upgrade FROM=COMMIT` runs this")?;
-    // After a failed attempt, the new build may still run.
-    let manifests = ["manifests", "--image", OPERATOR_IMAGE];
-    apply(&bench.node.kubectl(), &bench.report, &earlier, &manifests).await?;
-    are_replaced(&bench.node, &bench.report).await?;
-    let (cluster, node) = bench.cluster().await?;
-    let (kubectl, report) = (node.kubectl(), &cluster.report);
-    node.load(vec![Image::operator(OPERATOR.into()).tagged("new")]).await?;
-    serve_buckets(&kubectl, report).await?;
-    let rows = keep_journal(cluster).await?;
-    let name = request(cluster, "of-the-earlier-build", json!({"type": "full"})).await?;
-    let backup = completed(cluster, &name).await?.backup_id.context("there is a backup")?;
-    // An earlier replica refuses the revision that a later one gives to a new cluster, as UPGRADING.md says.
-    let revision =
-        ["get", "multigresclusters", "-o", "jsonpath=  workloadRevision: {.items[0].spec.workloadRevision}"];
-    let revision = cluster.kubectl(&revision).await?;
-    let reviews = Reviews::start(node.client(), &format!("{}{BACKUP}{revision}\n", cluster.manifest.text))?;
+/// True if the API of the earlier build has a field.
+pub fn earlier_build_knows(field: &str) -> bool {
+    earlier_build().is_none_or(|build| output(&build, &["crds"]).is_ok_and(|crds| crds.contains(field)))
+}
+
+/// An untouched cluster gets today's pods and defaults under writes, and a backup. Pods restart only if the status has
+/// announced that. The manifest still applies, and a time from before the upgrade is restored.
+pub async fn a_cluster_gets_todays_pods(bench: &mut Bench) -> anyhow::Result<()> {
+    let (node, report) = (&bench.node, &bench.report);
+    let cluster = Cluster::online(node, report, untouched()).await?;
+    if earlier_build_knows("MultigresBackup") {
+        completed(&cluster, &request(&cluster, "of-the-release", json!({"type": "full"})).await?).await?;
+    }
+    let rows = keep_journal(&cluster).await?;
+    let (moment, before) = (Timestamp::now(), pods(&cluster).await?);
+    let reviews = Reviews::start(node.client(), &format!("{}{BACKUP}", cluster.manifest.text))?;
     reviews.advance(SOME).await?;
-    let new = Path::new(OPERATOR);
-    apply(&kubectl, report, new, &["crds"]).await?;
-    for (what, binary, image) in
-        [("upgraded", new, NEW_IMAGE), ("taken back to the earlier build", earlier.as_path(), OPERATOR_IMAGE)]
-    {
-        let before = pods(cluster).await?;
-        let episode = Episode::begin(cluster, &format!("the operator {what}")).disrupting_none();
-        apply(&kubectl, report, binary, &["manifests", "--image", image]).await?;
-        are_replaced(node, report).await?;
-        is_reconciled(cluster).await?;
+
+    let episode = Episode::begin(&cluster, "the operator upgraded");
+    upgrade_operator(node, report).await?;
+    reviews.advance(SOME).await?;
+    let failed = reviews.failed(report, "while the operator was upgraded").count;
+    ensure!(failed == 0, "{failed} reviews failed");
+    drop(reviews);
+    let is_migrated = |seen: &Seen| seen.cluster.status.as_ref().is_some_and(|it| it.format == Some(FORMAT));
+    if phase(&cluster.until("the cluster is migrated", is_migrated).await?).is_some() {
+        has_ended(&cluster).await?;
+    } else {
         sleep(QUIET).await;
-        episode.end(cluster).await?;
-        reviews.advance(SOME).await?;
-        let failed = reviews.failed(report, &format!("while the operator was {what}")).count;
-        ensure!(failed == 0, "{failed} reviews failed");
-        let after = pods(cluster).await?;
-        ensure!(before == after, "pods changed: {before:?} → {after:?}");
-        report.note(&format!("the {} pods of the cluster are the same, without a restart", after.len()));
-        if image == NEW_IMAGE {
-            journal_is_restored(node, cluster, &format!("backup: {backup}"), rows).await?;
-        }
+        ensure!(pods(&cluster).await? == before, "pods restarted, although no upgrade was announced");
+        report.note("the cluster has today's pods already, and none has restarted");
     }
-    if (REVISION_6..NEWEST).any(|number| revision.trim_end().ends_with(&format!(" {number}"))) {
-        apply(&kubectl, report, new, &["manifests", "--image", NEW_IMAGE]).await?;
-        are_replaced(node, report).await?;
-        change_revision(cluster, ("\nspec:\n", &format!("\nspec:\n  workloadRevision: {NEWEST}\n"))).await?;
-    }
-    Ok(())
-}
-
-/// Moves a cluster to another revision by a change of its manifest. No statement through a gateway fails.
-pub async fn change_revision(cluster: &mut Cluster, change: (&str, &str)) -> anyhow::Result<()> {
-    // A revision may also replace the gateways, which wait only for some time until their sessions end.
-    let patients = Patients::with_lifetime(cluster.journal.gateway(), Duration::from_secs(20)).await?;
-    let what = "the move to a later revision";
-    rolled_out(cluster, what, &[change]).await?;
-    patients.finish(&cluster.report, what).await?;
-    Ok(())
-}
-
-/// Applies manifests that a build of the operator prints.
-async fn apply(kubectl: &Kubectl, report: &Report, binary: &Path, printed: &[&str]) -> anyhow::Result<()> {
-    let apply = ["apply", "--server-side", "--force-conflicts", "-f", "-"];
-    let applied = kubectl.must_with_stdin(apply, &output(binary, printed)?).await?;
-    report.command(
-        &format!("multigres-operator {} | kubectl {}", printed.join(" "), apply.join(" ")),
-        &applied,
+    episode.end(&cluster).await?;
+    has_todays_pods(&cluster).await?;
+    let connection = Connection::made(&node.client(), &cluster.manifest).await?;
+    ensure!(
+        connection.own_service().ends_with("-primary"),
+        "the Secret leads to {}",
+        connection.own_service()
     );
+    ensure!(!cluster.show(&["get", "networkpolicies", "-o", "name"]).await?.is_empty(), "the ports are open");
+    backed_up(&cluster).await?;
+
+    let generation = cluster.see().await?.cluster.metadata.generation;
+    cluster.apply_again().await?;
+    ensure!(
+        cluster.see().await?.cluster.metadata.generation == generation,
+        "the manifest has changed the cluster"
+    );
+    cluster.journal.stop();
+    serve_buckets(&node.kubectl(), report).await?;
+    journal_is_restored(node, &cluster, &format!("time: \"{moment}\""), rows).await
+}
+
+/// While the window is closed, no pod restarts, and a failover, a drain and a backup work.
+pub async fn a_closed_window_restarts_nothing(bench: &mut Bench) -> anyhow::Result<()> {
+    let (node, report) = (&bench.node, &bench.report);
+    let mut manifest = untouched();
+    if earlier_build_knows("rehearse") {
+        // A new cluster of that release has today's pods, so nothing would wait.
+        manifest.text = manifest.text.replacen("\nspec:\n", "\nspec:\n  workloadRevision: 8\n", 1);
+    }
+    let mut cluster = Cluster::online(node, report, manifest).await?;
+    // The first releases have no windows. UPGRADING.md has the same way.
+    cluster.change(&[("\nspec:\n", "\nspec:\n  paused: true\n")]).await?;
+    cluster.until("the shard is paused", |seen| seen.shard().is_some_and(|shard| shard.spec.paused)).await?;
+    let before = pods(&cluster).await?;
+    let episode = Episode::begin(&cluster, "the operator upgraded outside of the window").disrupting_none();
+    upgrade_operator(node, report).await?;
+    cluster.until("the pause blocks the upgrade", |seen| phase(seen) == Some(UpgradePhase::Blocked)).await?;
+    let window = "  changes: {windows: [{cron: \"0 0 29 2 *\", duration: 1m}]}\n";
+    cluster.change(&[("  paused: true\n", window)]).await?;
+    let waits = |seen: &Seen| phase(seen) == Some(UpgradePhase::AwaitingWindow) && seen.is_settled();
+    let seen = cluster.until("the upgrade waits for its window", waits).await?;
+    report.note(&format!("{:?}", seen.cluster.status.and_then(|status| status.changes)));
+    completed(&cluster, &request(&cluster, "while-it-waits", json!({"type": "full"})).await?).await?;
+    sleep(QUIET).await;
+    episode.end(&cluster).await?;
+    ensure!(pods(&cluster).await? == before, "pods restarted outside of the window");
+
+    let (former, episode) =
+        (primary(&cluster).await?, Episode::begin(&cluster, "a failover while the upgrade waits"));
+    let machine = cluster.kubectl(&["get", "nodes", "-o", "name"]).await?;
+    cluster.show(&["cordon", machine.trim()]).await?;
+    kill_instance(&cluster, node, &former).await?;
+    cluster.show(&["delete", "pod", &former, "--now"]).await?;
+    another_primary(&cluster, &former).await?;
+    cluster.show(&["uncordon", machine.trim()]).await?;
+    episode.end(&cluster).await?;
+
+    let (drained, episode) =
+        (primary(&cluster).await?, Episode::begin(&cluster, "a drain while the upgrade waits"));
+    let only = format!("--pod-selector=statefulset.kubernetes.io/pod-name={drained}");
+    cluster.show(&["drain", machine.trim(), &only, "--delete-emptydir-data", "--timeout=4m"]).await?;
+    another_primary(&cluster, &drained).await?;
+    cluster.show(&["uncordon", machine.trim()]).await?;
+    episode.end(&cluster).await?;
+    cluster.until("the upgrade still waits", waits).await?;
+    let mut others = [before, pods(&cluster).await?];
+    for pods in &mut others {
+        pods.retain(|name, _| *name != former && *name != drained);
+    }
+    ensure!(others[0] == others[1], "other pods restarted outside of the window: {others:?}");
+
+    let episode = Episode::begin(&cluster, "the window removed");
+    cluster.change(&[(window, "")]).await?;
+    has_ended(&cluster).await?;
+    episode.end(&cluster).await?;
+    has_todays_pods(&cluster).await
+}
+
+/// The release's manifest opens the volumes that the release has retained.
+pub async fn retained_volumes_open(bench: &mut Bench) -> anyhow::Result<()> {
+    let (node, report) = (&bench.node, &bench.report);
+    let cluster = Cluster::online(node, report, untouched()).await?;
+    cluster.advance(100).await?;
+    let rows = keep_journal(&cluster).await?;
+    cluster.journal.stop();
+    cluster.show(&["delete", "multigrescluster", cluster.manifest.cluster]).await?;
+    cluster.kubectl(&["wait", "--for=delete", "pod", "--all", "--timeout=4m"]).await?;
+    drop(cluster);
+    upgrade_operator(node, report).await?;
+    let cluster = Cluster::applied(node, report, untouched()).await?;
+    let kept = read(&cluster, "select count(*) from kept").await?;
+    ensure!(kept.split_whitespace().any(|word| word == rows.to_string()), "not {rows} rows: {kept}");
+    backed_up(&cluster).await?;
+    has_todays_pods(&cluster).await
+}
+
+/// The sample with the defaults of the release.
+fn untouched() -> Manifest {
+    let sample = two_cells();
+    Manifest { text: sample.text.replace(SHARED_BACKUPS, ""), ..sample }
+}
+
+/// Takes the steps of UPGRADING.md.
+pub async fn upgrade_operator(node: &Node, report: &Report) -> anyhow::Result<()> {
+    node.load(vec![Image::operator(OPERATOR.into()).tagged("new")]).await?;
+    let apply = ["apply", "--server-side", "--force-conflicts", "-f", "-"];
+    for printed in [&["crds"][..], &["manifests", "--image", NEW_IMAGE]] {
+        let applied = node.kubectl().must_with_stdin(apply, &output(Path::new(OPERATOR), printed)?).await?;
+        report.command(
+            &format!("multigres-operator {} | kubectl {}", printed.join(" "), apply.join(" ")),
+            &applied,
+        );
+    }
+    are_replaced(node, report).await
+}
+
+fn phase(seen: &Seen) -> Option<UpgradePhase> {
+    Some(seen.cluster.status.as_ref()?.upgrade.as_ref()?.phase)
+}
+
+/// Waits for the end of an upgrade, and checks that its backup began after the last instance was replaced.
+async fn has_ended(cluster: &Cluster) -> anyhow::Result<()> {
+    let seen = cluster.within(3 * PATIENCE, "the upgrade has ended", |seen| phase(seen).is_none()).await?;
+    let newest = seen.pods.iter().filter_map(ResourceExt::creation_timestamp).max();
+    let records = cluster.api::<MultigresBackup>().list(&ListParams::default()).await?;
+    let is_last = |record: &MultigresBackup| {
+        let status = record.status.as_ref().filter(|status| MultigresBackupStatus::is_complete(status));
+        record.name_any().contains("-upgrade-") && status.is_some_and(|status| status.start_time >= newest)
+    };
+    ensure!(records.iter().any(is_last), "no backup follows the rollout: {:?}", records.items);
+    Ok(())
+}
+
+/// Checks that each workload of the stored cluster has its pods, with the programs and arguments that this build renders.
+async fn has_todays_pods(cluster: &Cluster) -> anyhow::Result<()> {
+    let programs = |spec: &Value| -> Vec<Value> {
+        let containers =
+            ["initContainers", "containers"].into_iter().flat_map(|list| spec[list].as_array()).flatten();
+        containers.map(|it| json!([it["name"], it["image"], it["command"], it["args"]])).collect()
+    };
+    let pods = cluster.api::<Pod>().list(&ListParams::default()).await?;
+    for workload in build::render(&cluster.see().await?.cluster, &Environment::default()) {
+        let Some((template, replicas)) = workload.pod_template().zip(workload.replicas()) else { continue };
+        let is_todays = |pod: &&Pod| {
+            pod.name_any().starts_with(&workload.name)
+                && programs(&json!(pod.spec)) == programs(&template["spec"])
+        };
+        let found = i32::try_from(pods.iter().filter(is_todays).count())?;
+        ensure!(found == replicas, "{found} of the {replicas} pods of {} are today's", workload.name);
+    }
     Ok(())
 }
 
@@ -117,20 +234,6 @@ pub fn output(binary: &Path, args: &[&str]) -> anyhow::Result<String> {
     let output = Command::new(binary).args(args).output()?;
     ensure!(output.status.success(), "{output:?}");
     Ok(String::from_utf8(output.stdout)?)
-}
-
-/// Waits until the leader has reconciled the cluster: it then has recreated deleted disruption budgets.
-async fn is_reconciled(cluster: &Cluster) -> anyhow::Result<()> {
-    let budgets = cluster.api::<PodDisruptionBudget>();
-    let all = budgets.list(&ListParams::default()).await?.items.len();
-    cluster.show(&["delete", "poddisruptionbudgets", "--all"]).await?;
-    let back = async {
-        while budgets.list(&ListParams::default()).await?.items.len() < all {
-            sleep(INTERVAL).await;
-        }
-        anyhow::Ok(())
-    };
-    timeout(PATIENCE, back).await.context("nobody makes the disruption budgets again")?
 }
 
 /// The pods of a cluster with their uids and the number of their restarts.

@@ -176,10 +176,14 @@ fn delay(
     }
     let Known::Yes(now) = lookup.now() else { return None };
     let policy = policy(old, new);
-    if let Some(upgrade) = old.status.as_ref().and_then(|status| status.upgrade.as_ref()).filter(|it| it.waits())
+    if let Some(upgrade) =
+        old.status.as_ref().and_then(|status| status.upgrade.as_ref()).filter(|it| it.waits())
         && !(upgrade.can_proceed() && policy.is_start_requested(old.status.as_ref()))
     {
-        return Some("this change begins with the upgrade of the pods; status.upgrade says what that waits for".to_owned());
+        return Some(
+            "this change begins with the upgrade of the pods; status.upgrade says what that waits for"
+                .to_owned(),
+        );
     }
     if policy.next_window(now).is_none() {
         return (others_wait && new.spec.paused != Some(true)).then(|| WAIT_ENDS.to_owned());

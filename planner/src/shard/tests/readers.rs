@@ -106,8 +106,7 @@ fn a_repair_takes_a_vote_only_if_the_others_can_do_without_it() {
         (&[full, deadlock], ""),
     ];
     for (index, (changes, expected)) in cases.into_iter().enumerate() {
-        let mut passes =
-            Passes::new(shard(), |shard| shard.pools[0].is_read_only = true);
+        let mut passes = Passes::new(shard(), |shard| shard.pools[0].is_read_only = true);
         for change in changes {
             change(&mut passes.shard);
         }

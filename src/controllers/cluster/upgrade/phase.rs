@@ -32,7 +32,8 @@ pub fn before(
     now: Timestamp,
     take_turn: impl FnOnce() -> Option<String>,
 ) -> UpgradeStatus {
-    let (policy, status) = (cluster.spec.changes.as_deref().cloned().unwrap_or_default(), cluster.status.as_ref());
+    let (policy, status) =
+        (cluster.spec.changes.as_deref().cloned().unwrap_or_default(), cluster.status.as_ref());
     let recorded = status.and_then(|status| status.upgrade.as_ref());
     let id = format!("upgrade-{}", migration::FORMAT);
     // The annotation may be needed for another change before the window opens.
@@ -53,7 +54,7 @@ pub fn before(
     } else if recorded.is_none() {
         // The status announces the upgrade first. Its next version is this operator's own view of the cluster.
         (AwaitingTurn, "The upgrade is about to begin".to_owned())
-    } else if matches!(obstacle, Obstacle::Unknown) || !has(cluster, AVAILABLE, "True") {
+    } else if matches!(obstacle, Obstacle::Unknown) || has(cluster, AVAILABLE, "False") {
         (AwaitingTurn, format!("The upgrade waits until the cluster is available. {PROCEED}"))
     } else if let Some(other) = take_turn() {
         (AwaitingTurn, format!("The upgrade waits for that of MultigresCluster {other}. {PROCEED}"))
@@ -76,7 +77,10 @@ pub fn waiting(
         started_generation: recorded.and_then(|changes| changes.started_generation),
         start_at: policy.and_then(|policy| policy.start_at.clone()),
         waiting,
-        next_window: policy.filter(|_| upgrade.phase == AwaitingWindow).and_then(|it| it.next_window(now)).map(Time),
+        next_window: policy
+            .filter(|_| upgrade.phase == AwaitingWindow)
+            .and_then(|it| it.next_window(now))
+            .map(Time),
     }
 }
 
@@ -89,12 +93,13 @@ pub fn after(
 ) -> Option<UpgradeStatus> {
     let at = |phase: UpgradePhase, message| UpgradeStatus { phase, message, approved: recorded.approved };
     let has_rolled_out = cluster.status.as_ref().is_some_and(|status| status.rollout.is_none())
-        && has(cluster, AVAILABLE, "True")
+        && !has(cluster, AVAILABLE, "False")
         && has(cluster, PROGRESSING, "False")
         && has(cluster, STALLED, "False")
         && cluster.spec.paused != Some(true);
     if recorded.phase == BackingUp || (recorded.phase == RollingOut && has_rolled_out) {
-        return lacks_backup().map(|shard| at(BackingUp, format!("The upgrade ends with a backup of MultiShard {shard}")));
+        return lacks_backup()
+            .map(|shard| at(BackingUp, format!("The upgrade ends with a backup of MultiShard {shard}")));
     }
     Some(at(RollingOut, String::new()))
 }

@@ -13,8 +13,8 @@ use tokio::sync::watch::{Receiver, Sender, channel};
 use tokio_util::task::AbortOnDropHandle;
 
 use self::watch::{Fault, Observation, Test, Watch};
-use crate::controllers::child::upgrade;
 use crate::controllers::child::topology;
+use crate::controllers::child::upgrade;
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
 use crate::topology::{Commit, PoolerId};

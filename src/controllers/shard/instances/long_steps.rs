@@ -13,8 +13,8 @@ use multigres_planner::shard::{Pod, ShardState, Work};
 use multigres_planner::{Moment, Reason};
 use tokio::time::timeout;
 
-use crate::controllers::child::upgrade;
 use crate::controllers::child::topology;
+use crate::controllers::child::upgrade;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::space::Usage;

@@ -112,8 +112,7 @@ impl Check<'_> {
             let (name, found) = (&database.name, existing.get(&database.name));
             let complete = found.filter(|found| found.is_complete(name));
             if complete.is_none() && !of.is_guarded {
-                let message =
-                    format!("Database {} waits until the instances have restarted.", quote(name));
+                let message = format!("Database {} waits until the instances have restarted.", quote(name));
                 refused = Some(Trouble::passing(Reason::DatabasePending, message));
             } else if complete.is_none()
                 && let Some(why) =

@@ -6,7 +6,8 @@ const NOON: &str = "2027-01-01T12:00:00Z";
 
 /// A healthy cluster whose upgrade has been announced, with changes.
 fn cluster(changes: &[&Value]) -> MultigresCluster {
-    let mut cluster = json!({"metadata": {"name": "c"}, "spec": {}, "status": {"upgrade": {"phase": "AwaitingTurn"}}});
+    let mut cluster =
+        json!({"metadata": {"name": "c"}, "spec": {}, "status": {"upgrade": {"phase": "AwaitingTurn"}}});
     json_patch::merge(&mut cluster, &conditions("True", "False", "False"));
     for change in changes {
         json_patch::merge(&mut cluster, change);
@@ -27,10 +28,13 @@ fn an_upgrade_begins_only_if_nothing_is_missing() {
     let recorded = |upgrade: Value| json!({"status": {"upgrade": upgrade}});
     let closed = policy(json!({"windows": [{"cron": "0 2 * * 0", "duration": "4h"}]}));
     let open = policy(json!({"windows": [{"cron": "0 11 * * *", "duration": "4h"}]}));
-    let (strict, lax) = (policy(json!({"approval": "Disruptive"})), policy(json!({"approval": "Destructive"})));
+    let (strict, lax) =
+        (policy(json!({"approval": "Disruptive"})), policy(json!({"approval": "Destructive"})));
     let annotated = |id: String| json!({"metadata": {"annotations": {APPROVE: id}}});
-    let [approval, former_approval] = [0, 1].map(|age| annotated(format!("upgrade-{}", migration::FORMAT - age)));
-    let (proceed, handled) = (policy(json!({"startAt": NOON})), json!({"status": {"changes": {"startAt": NOON}}}));
+    let [approval, former_approval] =
+        [0, 1].map(|age| annotated(format!("upgrade-{}", migration::FORMAT - age)));
+    let (proceed, handled) =
+        (policy(json!({"startAt": NOON})), json!({"status": {"changes": {"startAt": NOON}}}));
     let (down, paused) = (conditions("False", "True", "False"), json!({"spec": {"paused": true}}));
     let (unannounced, begun) = (recorded(Value::Null), recorded(json!({"phase": "RollingOut"})));
     let was_approved = recorded(json!({"approved": true}));
@@ -80,7 +84,8 @@ fn an_upgrade_begins_only_if_nothing_is_missing() {
 fn an_upgrade_ends_with_a_backup_after_the_whole_rollout() {
     let pods_left = json!({"status": {"rollout": {"updated": 2, "total": 3}}});
     let [down, busy, stalled] =
-        [["False", "False", "False"], ["True", "True", "False"], ["True", "False", "True"]].map(|[a, b, c]| conditions(a, b, c));
+        [["False", "False", "False"], ["True", "True", "False"], ["True", "False", "True"]]
+            .map(|[a, b, c]| conditions(a, b, c));
     let cases: [(UpgradePhase, &[&Value], bool, Option<UpgradePhase>); 9] = [
         // The status was not written after the children.
         (AwaitingTurn, &[], false, Some(RollingOut)),
