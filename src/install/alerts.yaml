@@ -243,7 +243,7 @@
         their volumes too.
     SharedGateways:
       action: |-
-        [Separate the databases](revisions.md#separating-databases-that-share-gateways): give them different passwords,
+        [Separate the databases](../CHANGELOG.md#databases-that-share-gateways): give them different passwords,
         and set `spec.databases.defaultDatabase` to the one that keeps the gateways. Each other database stops once.
       risk: |-
         **Clients of the gateways can read and write the wrong database, without an error.**

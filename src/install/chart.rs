@@ -85,7 +85,7 @@ fn readme() -> String {
          ```\n\n\
          `helm test` creates a small cluster as a dry run, to check that the API server reaches the operator.\n\n\
          Kubernetes 1.30 or later is required. The image is not in a registry yet: [build and push it](../../docs/install.md) first.\n\
-         [UPGRADING.md](../../UPGRADING.md) describes upgrades, also from a chart without `crds.create`.\n\n\
+         [UPGRADING.md](../../UPGRADING.md) describes upgrades.\n\n\
          ## Values\n\n\
          Helm refuses values that are not in this list or have another type.\n\n\
          ```yaml\n{DEFAULTS}```\n"

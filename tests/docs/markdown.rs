@@ -80,11 +80,11 @@ impl Page {
         self.prose.split("](").skip(1).filter_map(|rest| rest.split(')').next())
     }
 
-    /// True if a heading or an HTML element has this anchor.
+    /// True if a heading has this anchor.
     pub fn has_anchor(&self, name: &str) -> bool {
         let headings = self.prose.lines().filter_map(|line| line.strip_prefix('#'));
         let mut headings = headings.filter_map(|line| line.trim_start_matches('#').strip_prefix(' '));
-        headings.any(|heading| anchor(heading) == name) || self.prose.contains(&format!("<a id=\"{name}\">"))
+        headings.any(|heading| anchor(heading) == name)
     }
 }
 
