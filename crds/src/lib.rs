@@ -16,7 +16,6 @@ pub mod parameter;
 pub mod quantity;
 pub mod range;
 pub mod resolve;
-pub mod revision;
 pub mod schedule;
 pub mod schema;
 pub mod v1alpha1;

@@ -174,7 +174,7 @@ pub enum Reason {
     /// often the backup volume is full, or the bucket refuses its credentials.
     ArchiveFailing,
     /// The prefix in the bucket has the owner mark of another cluster. This cluster takes and removes no backups, and
-    /// adds no instances. From `workloadRevision` 8, it also stops archiving, so WAL fills its data volume. After a
+    /// adds no instances. It also stops archiving, so WAL fills its data volume. After a
     /// takeover, it refuses clients.
     ForeignBackups,
     /// A restore test could not start, could not restore the newest backup, or found damaged data. The message has the

@@ -7,7 +7,7 @@ use std::time::Duration;
 pub const RESTART: Duration = Duration::from_secs(5);
 /// Time without writes after which no restart is awaited, so that the operator stays ahead of the orchestrators.
 pub const OVERDUE: Duration = Duration::from_secs(10);
-/// Time for an orchestrator to finish its election. Before revision 9, others rewind its recruited standbys after 15 s.
+/// Time for an orchestrator to finish its election. Those of earlier releases rewind its recruited standbys after 15 s.
 pub const RIVAL: Duration = Duration::from_secs(10);
 /// Longest duration of a promotion, including the first acknowledgment of a standby.
 pub const PROMOTION: Duration = Duration::from_secs(40);

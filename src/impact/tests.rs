@@ -367,7 +367,6 @@ fn the_same_amount_in_another_unit_restarts_nothing() {
         let resources = json!({"requests": {"cpu": cpu}, "limits": {"memory": memory}});
         entries(&mut cluster)[0]["primary"]["postgres"]["resources"] = resources.clone();
         cluster["spec"]["admin"]["spec"]["resources"] = resources;
-        cluster["spec"]["workloadRevision"] = json!(4);
         cluster
     };
     for (cpu, memory, restarts) in
@@ -386,18 +385,25 @@ fn a_long_list_of_consequences_is_shortened() {
 }
 
 #[test]
-fn restarts_caused_by_a_new_revision_name_it() {
-    let raised = consequences(|cluster| cluster["spec"]["workloadRevision"] = json!(2));
-    assert!(
-        raised.iter().any(|line| {
-            line == "users_db/0-inf: 6 pods restart one at a time, primary last (workloadRevision 1 → 2)"
-        }),
-        "{raised:#?}"
-    );
-    for line in &raised {
-        assert!(line.ends_with("(workloadRevision 1 → 2)"), "{line}");
-    }
-    assert!(consequences(|cluster| cluster["spec"]["workloadRevision"] = json!(1)).is_empty());
+fn only_the_pods_whose_templates_an_upgrade_changes_restart() {
+    let today = cluster(serde_saphyr::from_str(SAMPLE).unwrap());
+    let calculator = ImpactCalculator { environment: Environment::default() };
+    let from = |format: i32| -> Vec<String> {
+        let mut running = resolve::children(&today);
+        running.shards[0].spec.pods.workload_revision = Some(format);
+        running.cells[0].spec.pods.workload_revision = Some(format);
+        calculator
+            .between(running, resolve::children(&today), &today)
+            .into_iter()
+            .map(|one| one.text)
+            .collect()
+    };
+    let instances = "users_db/0-inf: 6 pods restart one at a time, primary last (a newer operator)";
+    let has = |format: i32, part: &str| from(format).iter().any(|line| line.starts_with(part));
+    assert!(has(6, instances) && has(6, "multigateway"), "{:#?}", from(6));
+    assert!(has(8, instances) && !has(8, "multigateway"), "{:#?}", from(8));
+    assert_eq!(from(9), [""; 0]);
+    assert!(consequences(|cluster| cluster["spec"]["workloadRevision"] = json!(2)).is_empty());
 }
 
 /// Any cluster. Two strategies for clusters do not fit on the stack of a test, so this one is on the heap.

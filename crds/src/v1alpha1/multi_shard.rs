@@ -194,11 +194,6 @@ impl MultiShard {
 }
 
 impl MultiShardSpec {
-    /// True if a standby can take a backup, once every pod has the current template.
-    pub fn is_backed_up_by_standbys(&self) -> bool {
-        true
-    }
-
     /// True if the shard has the role with which the PostgreSQL exporter logs in.
     pub fn has_monitor(&self) -> bool {
         self.postgres_exporter.is_some()

@@ -13,7 +13,6 @@ use super::common::{LocalObjectReference, StringMap};
 use super::rehearsal::Rehearsal;
 use crate::fast::ShortMap;
 use crate::quantity::Quantity;
-use crate::revision;
 
 /// Amounts by the name of the resource, for example `cpu` or `example.com/gpu`.
 pub type Amounts = ShortMap<Quantity>;
@@ -154,16 +153,6 @@ impl PodSettings {
     /// True if the components of Multigres serve metrics.
     pub fn has_metrics(&self) -> bool {
         self.observability.as_ref().is_some_and(|observability| observability.metrics == Some(true))
-    }
-
-    /// Revision of the pod templates.
-    pub fn revision(&self) -> i32 {
-        self.workload_revision.unwrap_or(revision::FIRST)
-    }
-
-    /// True if the pod templates have a feature.
-    pub fn has(&self, feature: revision::Feature) -> bool {
-        feature.is_in(self.workload_revision)
     }
 }
 

@@ -94,11 +94,6 @@ impl TopoServerSpec {
     pub fn section(&self) -> ChildKind {
         if self.cell.is_some() { ChildKind::MultiCell } else { ChildKind::TopoServer }
     }
-
-    /// True if a member that lost its volume is replaced.
-    pub fn replaces_members(&self) -> bool {
-        true
-    }
 }
 
 /// Status of a TopoServer.

@@ -23,7 +23,7 @@ use crate::times::{ABANDONED_AFTER, DIVERGED_AFTER, PROMOTION_TIMEOUT, REPLACE_A
 
 /// Time after which a primary with a full volume is replaced. PostgreSQL may free some space when it restarts.
 const FULL_AFTER: Duration = Duration::from_secs(30);
-/// Time after which a fault that is no longer observed counts as over. Before revision 9, orchestrators rewind a stranded
+/// Time after which a fault that is no longer observed counts as over. Orchestrators of earlier releases rewind a stranded
 /// standby again and again, which can hide its fault for some seconds.
 const RECOVERED: Duration = Duration::from_secs(20);
 /// Minimum time between two evictions of a shard's primary.

@@ -52,6 +52,7 @@ pub struct Answer {
 pub(super) struct Tenure {
     /// The last known primary, and its term.
     primary: Option<(String, Option<i64>)>,
+    healthy_since: Option<Moment>,
     /// The reason for which this primary has tried to hand over, and the attempts.
     attempts: Option<(Cause, Attempts)>,
     /// True if the last of them has only waited for its checkpoint.

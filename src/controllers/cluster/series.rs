@@ -100,7 +100,6 @@ fn manifest(on: &BTreeSet<Switch>) -> MultigresCluster {
         "persistentVolumeClaimRetentionPolicy": {"whenDeleted": policy(Delete), "whenScaled": policy(DeleteScaled)},
         "changes": {"approval": "Disruptive", "windows": windows},
         "paused": has(Paused),
-        "workloadRevision": 6,
     });
     from_value(json!({"metadata": {"name": "c", "namespace": "n", "generation": 1}, "spec": spec})).unwrap()
 }

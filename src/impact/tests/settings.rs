@@ -9,7 +9,6 @@ const LOSS: &str = "database \"users_db\": logical slots will not follow the pri
 #[test]
 fn each_change_reloads_or_restarts_and_names_the_slots_that_it_loses() {
     let mut old: Value = serde_saphyr::from_str(SAMPLE).unwrap();
-    old["spec"]["workloadRevision"] = json!(8);
     old["status"] = json!({"databases": {"users_db": {"logicalSlots": ["cdc", "other"]}}});
     let restart = |why: &str| vec![format!("{RESTARTS} ({why})"), LOSS.to_owned()];
     let rules = "database \"users_db\": pgHba: other rules decide who can log in; open sessions stay";
@@ -37,7 +36,6 @@ fn each_change_reloads_or_restarts_and_names_the_slots_that_it_loses() {
 #[test]
 fn slots_with_copies_are_lost_only_if_the_failover_of_slots_ends() {
     let mut old: Value = serde_saphyr::from_str(SAMPLE).unwrap();
-    old["spec"]["workloadRevision"] = json!(8);
     old["spec"]["databases"]["postgresql"] = json!({"sizing": "Auto"});
     old["spec"]["databases"]["templates"][0]["spec"]["slotFailover"] = json!(true);
     old["status"] =
@@ -64,7 +62,6 @@ impl Lookup for Running {
 #[test]
 fn a_change_that_has_waited_names_its_slots_when_it_starts() {
     let mut running: Value = serde_saphyr::from_str(SAMPLE).unwrap();
-    running["spec"]["workloadRevision"] = json!(8);
     running["status"] = json!({"databases": {"users_db": {"logicalSlots": ["cdc", "other"]}}});
     let with = |paused: bool, parameters: Value| {
         let mut cluster = running.clone();

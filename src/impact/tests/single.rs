@@ -39,7 +39,7 @@ fn changes_are_announced_in_the_words_of_the_spec() {
     let mut old: Value = serde_saphyr::from_str(SMALLEST).unwrap();
     let s3 = json!({"bucket": "b", "region": "r", "credentialsSecretRef": {"name": "s"}});
     old["spec"]["backup"] = json!({"s3": s3});
-    old["spec"]["workloadRevision"] = json!(7);
+    old["spec"]["databases"]["ownersActAs"] = json!("Group");
     let main = &mut old["spec"]["databases"]["templates"][0];
     let moved = json!([main.clone(), {"name": "wiki", "spec": main["spec"]}]);
     main["spec"]["furtherDatabases"] = json!([{"name": "wiki", "roles": [{"name": "w", "access": "owner"}]}]);

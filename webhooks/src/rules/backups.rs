@@ -7,7 +7,7 @@ pub(crate) mod server;
 use std::collections::BTreeSet;
 
 use multigres_crds::resolve::{backup_location, is_single};
-use multigres_crds::v1alpha1::{Backup, DurabilityPolicy, S3Backup, Truth};
+use multigres_crds::v1alpha1::{Backup, DurabilityPolicy, S3Backup, Truth, UpgradePhase};
 
 use self::bucket::{check_bucket, doubtful_server};
 use crate::document::path::{FieldPath, Path};
@@ -75,14 +75,20 @@ rule!(
 
 rule!(
     /// Once there may be data, the durability policy can only change from `AT_LEAST_1` to `AT_LEAST_2`. The encryption of
-    /// backups can then change only with their location.
+    /// backups can then change only with their location. Neither policy nor location changes before an upgrade has rolled out.
     U11 = cluster: bootstrap_stays, child: backups_stay
 );
+
+const AFTER_UPGRADE: &str =
+    "while the pods are of an earlier release; let the upgrade end first, as status.upgrade describes";
 
 fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let managed = manages_databases(&cx.new);
     let Some(old) = cx.old.as_ref().filter(|old| managed && manages_databases(old)) else { return };
     let mut moves = Vec::new();
+    // Pods of an earlier release would take part in the change.
+    let upgrade = old.cluster.status.as_ref().and_then(|status| status.upgrade.as_ref());
+    let is_upgraded = upgrade.is_some_and(|upgrade| upgrade.phase <= UpgradePhase::RollingOut);
     cx.new.each_kept_database(old, |path, database, before| {
         if may_correct_database(cx, &database.template.name) {
             return;
@@ -104,11 +110,16 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             };
             report.error(&written, Reason::Forbidden, is, message);
         }
+        if gets_standbys && is_upgraded {
+            report.error(&written, Reason::Forbidden, is, format!("a single instance cannot get standbys {AFTER_UPGRADE}"));
+        }
         let own = [new, before].iter().any(|spec| spec.backup.as_ref().is_some_and(Backup::has_location));
         let path = if own { FieldPath::from(&spec.field("backup")) } else { FieldPath::from(&BACKUP) };
         if knows_backup(old, &spec) && knows_backup(&cx.new, &spec) {
             let (is, was) = (backup_location(cx.new.spec(), new), backup_location(old.spec(), before));
-            if check_move(path, is, was, report) {
+            if is_upgraded && Location(is) != Location(was) {
+                report.error(path, Reason::Forbidden, "backup", format!("backups cannot move {AFTER_UPGRADE}"));
+            } else if check_move(path, is, was, report) {
                 moves.push(Move { database: &database.template.name, new: is, old: was });
             }
         }
@@ -344,6 +355,7 @@ mod tests {
         let no_data = || edit("", "/status", json!({"databases": {"short": {"initialized": "False"}}}));
         let path = "spec.databases.templates[0].spec";
         let volume = || json!({"filesystem": {"volumeClaimTemplate": volume("10Gi")}});
+        let upgrade = |phase: &str| vec![edit("", "/status/upgrade", json!({"phase": phase}))];
         update(
             "U11",
             &[
@@ -371,6 +383,8 @@ mod tests {
                     policy("MULTI_CELL_AT_LEAST_2"),
                     &[&format!("Forbidden {path}.durabilityPolicy")],
                 ),
+                (upgrade("RollingOut"), own(s3("keyPrefix", json!("a"))), &[&format!("Forbidden {path}.backup")]),
+                (upgrade("AwaitingWindow"), own(volume()), &[]),
                 // The same location at another place of the spec.
                 (shared(s3("keyPrefix", json!("a"))), own(s3("keyPrefix", json!("a"))), &[]),
                 (own(json!({"s3": 1})), own(s3("keyPrefix", json!("a"))), &[]),

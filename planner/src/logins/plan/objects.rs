@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use multigres_crds::v1alpha1::RoleAttribute;
+
 use super::{FoundRole, ITSELF, RolePlan};
 use crate::logins::backlog::hand_over;
 use crate::logins::declared::Declared;

@@ -2,7 +2,6 @@
 
 mod fake;
 
-use multigres_crds::revision::{REVISION_6, REVISION_7, REVISION_8};
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
 use multigres_crds::{labels, resolve};
 use multigres_planner::logins::is_verifier_of;
@@ -22,13 +21,12 @@ use crate::topology::{Commit, Finding, Health};
 const SETTLING: Duration = Duration::from_secs(40);
 
 /// Creates a healthy shard with the password `old`.
-fn create_shard(revision: i32) -> (Server, Instances, MultiShardSpec) {
+fn create_shard() -> (Server, Instances, MultiShardSpec) {
     let server = Server::default();
     let mut shard: MultiShard =
         resolve::shards(&serde_json::from_value(cluster("shop")).unwrap()).next().unwrap();
     shard.spec.pools.truncate(1);
     shard.spec.pools[0].replicas = 3;
-    shard.spec.pods.workload_revision = Some(revision);
     let running = ["pgctld", "multipooler"].map(|name| json!({"name": name, "state": {"running": {}}}));
     let ready = json!({"type": "Ready", "status": "True"});
     let status = json!({"containerStatuses": running, "conditions": [ready], "podIP": "127.0.0.1"});
@@ -68,7 +66,7 @@ async fn only_a_confirmed_vacancy_leads_to_an_election_and_is_announced_once() {
     for (is_confirmed, failures, elections, events) in
         [(false, 0, 0, [0, 0, 0]), (true, 0, 1, [1, 0, 1]), (true, 2, 3, [1, 2, 1])]
     {
-        let (server, instances, _) = create_shard(REVISION_7);
+        let (server, instances, _) = create_shard();
         instances.state.lock().failures = failures;
         let steps = async {
             instances.state.lock().vacate(is_confirmed);
@@ -83,7 +81,7 @@ async fn only_a_confirmed_vacancy_leads_to_an_election_and_is_announced_once() {
 
 #[tokio::test(start_paused = true)]
 async fn an_unreachable_primary_triggers_a_pass() {
-    let (server, instances, _) = create_shard(REVISION_7);
+    let (server, instances, _) = create_shard();
     let steps = async {
         // No poll is this frequent.
         for _ in 0..5 {
@@ -98,7 +96,7 @@ async fn an_unreachable_primary_triggers_a_pass() {
 
 #[tokio::test(start_paused = true)]
 async fn discarded_wal_is_reported_once() {
-    let (server, instances, _) = create_shard(REVISION_7);
+    let (server, instances, _) = create_shard();
     let steps = async {
         instances.state.lock().notice = "after 0/10\n";
         // The volumes are read again in each term.
@@ -113,9 +111,13 @@ async fn discarded_wal_is_reported_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_password_changes_the_pods_only_before_revision_7() {
-    for (revision, changes_pods) in [(REVISION_6, true), (REVISION_7, false)] {
-        let (server, instances, shard) = create_shard(revision);
+async fn a_new_password_changes_only_pods_without_the_role_of_poolers() {
+    for changes_pods in [true, false] {
+        let (server, instances, shard) = create_shard();
+        let name = instances.state.lock().roles.primary.clone().unwrap();
+        let mut pod = server.get("pods", "shop", &name).unwrap();
+        pod["metadata"]["labels"][labels::POOLER_ROLE] = (!changes_pods).to_string().into();
+        server.create("pods", pod);
         let (reference, set) = (&shard.password.secret_key_ref, shard.names().pool(&shard.pools[0].name));
         let template = || server.get("statefulsets", "shop", &set).unwrap()["spec"]["template"].clone();
         let steps = async {
@@ -124,8 +126,8 @@ async fn a_new_password_changes_the_pods_only_before_revision_7() {
             secret["data"][&reference.key] = "bmV3".into();
             server.create("secrets", secret);
             sleep(SETTLING).await;
-            assert!(is_verifier_of(&instances.state.lock().verifier, "new"), "revision {revision}");
-            assert_eq!(template() != before, changes_pods, "revision {revision}");
+            assert!(is_verifier_of(&instances.state.lock().verifier, "new"));
+            assert_eq!(template() != before, changes_pods);
             assert!(changes_pods || server.count("pods", "shop") == 3);
         };
         run(&server, &instances, steps).await;
@@ -150,7 +152,7 @@ fn answer_with(changes: &serde_json::Value) -> Finding {
 
 #[tokio::test(start_paused = true)]
 async fn a_condition_names_asynchronous_subscriptions_until_they_are_corrected() {
-    let (server, instances, spec) = create_shard(REVISION_7);
+    let (server, instances, spec) = create_shard();
     let steps = async {
         for subscriptions in [&["feed in database app"][..], &[]] {
             instances.state.lock().finding = Some(answer(subscriptions));
@@ -171,7 +173,7 @@ async fn the_last_answer_of_a_stopped_server_leaves_the_status() {
         (json!({"is_primary": true, "read_only_databases": ["app"]}), "ReadOnlyByDefault"),
         (json!({"is_archiving": false}), "without archive_mode"),
     ] {
-        let (server, instances, spec) = create_shard(REVISION_7);
+        let (server, instances, spec) = create_shard();
         let status =
             || server.get("multishards", "shop", &spec.names().name()).unwrap()["status"].to_string();
         let steps = async {
@@ -195,7 +197,7 @@ async fn the_last_answer_of_a_stopped_server_leaves_the_status() {
 
 #[tokio::test(start_paused = true)]
 async fn a_primary_that_refuses_clients_serves_no_writes() {
-    let (server, instances, spec) = create_shard(REVISION_7);
+    let (server, instances, spec) = create_shard();
     let steps = async {
         for (cause, expected) in [
             (None, "True"),
@@ -218,7 +220,7 @@ async fn a_primary_that_refuses_clients_serves_no_writes() {
 
 #[tokio::test(start_paused = true)]
 async fn only_a_lasting_refusal_of_queries_restarts_a_standby() {
-    let (server, instances, spec) = create_shard(REVISION_7);
+    let (server, instances, spec) = create_shard();
     let status = || server.get("multishards", "shop", &spec.names().name()).unwrap()["status"].to_string();
     let steps = async {
         let set = spec.names().pool(&spec.pools[0].name);
@@ -256,7 +258,7 @@ async fn stalled_commits_are_reported_and_only_a_hung_primary_is_replaced() {
         (Some(Commit::Local), false, "finishes no commit", Some("PodEvicted")),
         (Some(Commit::Local), true, "finishes no commit", Some("FailoverTriggered")),
     ] {
-        let (server, instances, spec) = create_shard(REVISION_7);
+        let (server, instances, spec) = create_shard();
         let primary = instances.state.lock().roles.primary.clone().unwrap();
         if is_stuck {
             edit(
@@ -302,7 +304,7 @@ async fn stalled_commits_are_reported_and_only_a_hung_primary_is_replaced() {
 
 /// Lowers the replicas while an obstacle lasts that the status names. The pool must shrink only afterwards, with an Event.
 async fn assert_shrinks_after(reason: &str, obstruct: impl Fn(&Server, &Instances, bool)) {
-    let (server, instances, spec) = create_shard(REVISION_7);
+    let (server, instances, spec) = create_shard();
     let set = spec.names().pool(&spec.pools[0].name);
     let progress = || {
         let replicas = server.get("statefulsets", "shop", &set).unwrap()["spec"]["replicas"].as_i64();
@@ -349,7 +351,7 @@ fn edit(server: &Server, resource: &str, name: &str, changes: &serde_json::Value
 
 #[tokio::test(start_paused = true)]
 async fn a_new_image_reaches_the_server_of_the_backups_only_after_the_primary() {
-    let (server, instances, mut spec) = create_shard(REVISION_8);
+    let (server, instances, mut spec) = create_shard();
     let volume =
         json!({"server": true, "volumeClaimTemplate": {"resources": {"requests": {"storage": "1Gi"}}}});
     spec.backup = serde_json::from_value(json!({"filesystem": volume})).unwrap();

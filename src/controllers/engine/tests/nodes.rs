@@ -32,7 +32,7 @@ impl Shard {
         let backup = json!({"filesystem": {"server": true, "volumeClaimTemplate": {
             "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}},
         }}});
-        let spec = json!({"workloadRevision": 8, "backup": backup, "databases": {"templates": [database]}});
+        let spec = json!({"backup": backup, "databases": {"templates": [database]}});
         let cluster = json!({"metadata": {"name": "shop", "namespace": "shop"}, "spec": spec});
         let shard = resolve::shards(&serde_json::from_value(cluster).unwrap()).next().unwrap();
         let server = Server::default();

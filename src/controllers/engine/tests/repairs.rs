@@ -35,9 +35,7 @@ pub fn create_instances(server: &Server, shard: &MultiShard, status: &Value) -> 
     for (key, value) in &Labels::of_shard(&names).selector() {
         own[key.as_str()] = value.as_str().into();
     }
-    if shard.spec.pods.has(Feature::PoolerRole) {
-        own[labels::POOLER_ROLE] = "true".into();
-    }
+    own[labels::POOLER_ROLE] = "true".into();
     let owner = json!({"kind": "StatefulSet", "name": names.pool(pool), "uid": "set", "controller": true});
     let mut roles = Roles { serving_writes: Truth::False, initialized: Truth::True, ..Roles::default() };
     for ordinal in 0..3 {

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::SeqCst;
 
 use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShard, MultiShardSpec, MultiShardStatus, Truth};
-use multigres_crds::{labels, resolve, revision};
+use multigres_crds::{labels, resolve};
 use multigres_planner::logins::{backlog, is_verifier_of};
 use postgres_protocol::password::scram_sha_256;
 use serde_json::{Value, json};
@@ -145,7 +145,6 @@ impl From<WithoutRoles> for Topology {
 async fn the_exporter_gets_a_role_with_the_password_of_its_secret() {
     let server = Server::default();
     let mut cluster = cluster("shop");
-    cluster["spec"]["workloadRevision"] = revision::REVISION_4.into();
     cluster["spec"]["databases"]["templates"][0]["spec"]["postgresExporter"] = json!({"enabled": true});
     let shard = resolve::children(&serde_json::from_value(cluster).unwrap()).shards.remove(0);
     server.create("multishards", json!(shard));

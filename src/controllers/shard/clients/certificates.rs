@@ -17,13 +17,11 @@ use crate::status::Trouble;
 /// Ensures that the instances of a shard have valid certificates. Pods that need one wait for it.
 pub async fn ensure(shard: &MultiShard, cx: &Context) -> Vec<Trouble> {
     let (names, mut troubles) = (shard.spec.names(), Vec::new());
-    if shard.spec.is_backed_up_by_standbys() {
-        let peers = pgbackrest::peers(shard.namespace_str(), &cx.environment);
-        let note = |data: &SecretData| {
-            cx.memory.facts.update(shard.uid_str(), |facts| facts.certificate_expires(peers.expiry(data)));
-        };
-        troubles.extend(renew(shard, cx, names.pgbackrest(), &peers, note).await.err());
-    }
+    let peers = pgbackrest::peers(shard.namespace_str(), &cx.environment);
+    let note = |data: &SecretData| {
+        cx.memory.facts.update(shard.uid_str(), |facts| facts.certificate_expires(peers.expiry(data)));
+    };
+    troubles.extend(renew(shard, cx, names.pgbackrest(), &peers, note).await.err());
     if shard.spec.has_issued_certificate() {
         let note = |data: &SecretData| {
             let authority = data.get("ca.crt").and_then(|pem| String::from_utf8(pem.clone()).ok());
