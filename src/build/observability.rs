@@ -93,5 +93,12 @@ pub fn pod_monitor(cluster: &MultigresCluster) -> Option<Manifest> {
             "podMetricsEndpoints": endpoints,
         },
     });
-    Some(Manifest { resource, namespace, name, ownership: Ownership::Controlled, body: body.into() })
+    Some(Manifest {
+        resource,
+        namespace,
+        name,
+        ownership: Ownership::Controlled,
+        keeps_pods: false,
+        body: body.into(),
+    })
 }

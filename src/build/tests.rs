@@ -3,6 +3,7 @@
 mod buckets;
 mod coverage;
 mod etcd;
+mod formats;
 mod internal_tls;
 mod lost_volumes;
 mod network_policy;

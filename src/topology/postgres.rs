@@ -52,11 +52,10 @@ pub trait Sql: Send + Sync {
     async fn test_commit(
         &self,
         global: &Access,
-        shard: &MultiShardSpec,
         primary: &PoolerId,
         commit: Commit,
     ) -> Result<(), Option<String>> {
-        global.test_commit(shard, primary, commit).await
+        global.test_commit(primary, commit).await
     }
 }
 
@@ -94,7 +93,7 @@ impl Access {
     }
 
     /// Ends sessions of direct clients that have taken the reserved connections of an instance. Returns their number.
-    pub async fn free_reserve(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<u32, Error> {
+    pub async fn free_reserve(&self, pooler: &PoolerId) -> Result<u32, Error> {
         let pooler = self.pooler(pooler).await?;
         Ok(sql::ask(&pooler, include_str!("postgres/free_reserve.sql")).await?.parse().unwrap_or_default())
     }

@@ -10,8 +10,8 @@ use multigres_planner::logins::MONITOR;
 
 use super::parameters::{self, CONFIGURATION_PATH};
 use super::{
-    bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pg_hba,
-    pgbackrest, pooler_role, recovery, reload, spare_keys, user_name,
+    bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pgbackrest,
+    pooler_role, recovery, reload, spare_keys, user_name,
 };
 use crate::build::container::{ComponentContainer, container, env, http_get, port};
 use crate::build::digest::digest;

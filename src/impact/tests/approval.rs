@@ -1,5 +1,6 @@
 //! No change disrupts more than its plan says, and none without the approval of that plan.
 
+use multigres_crds::kind::ChildKind;
 use multigres_crds::labels::APPROVE;
 use multigres_crds::v1alpha1::{Approval, ChangePolicy};
 use multigres_webhooks::document::schema::Strictness;

@@ -15,7 +15,6 @@ use crate::topology::consensus::cohort::CohortLeader;
 use crate::topology::consensus::observe::observe_poolers;
 use crate::topology::consensus::roles::lost_rule;
 use crate::topology::consensus::term::require_standbys;
-use crate::topology::registered::Pooler;
 use crate::topology::{Access, Error, sql};
 
 /// Query for the stored rule: its term, subterm and primary, and whether the operator has hidden its table from dumps.
@@ -123,12 +122,7 @@ impl Access {
     }
 
     /// Runs statements of `ALTER SYSTEM` on an instance, and makes them take effect.
-    pub async fn alter_system(
-        &self,
-        shard: &MultiShardSpec,
-        id: &PoolerId,
-        statements: &[&str],
-    ) -> Result<(), Error> {
+    pub async fn alter_system(&self, id: &PoolerId, statements: &[&str]) -> Result<(), Error> {
         let pooler = self.pooler(id).await?;
         for statement in statements.iter().chain(&["select pg_catalog.pg_reload_conf()"]) {
             sql::ask(&pooler, statement).await?;
@@ -148,7 +142,7 @@ impl Access {
     }
 
     /// Lets an instance look at the marks of its bucket, and refuse clients or admit them again.
-    pub async fn follow_takeover(&self, shard: &MultiShardSpec, id: &PoolerId) -> Result<(), Error> {
+    pub async fn follow_takeover(&self, id: &PoolerId) -> Result<(), Error> {
         let pooler = self.pooler(id).await?;
         sql::shell_as_pooler(&pooler, &bucket_mark::hand_over(), "/dev/shm/multigres-takeover")
             .await
@@ -156,7 +150,7 @@ impl Access {
     }
 
     /// Drops a slot, unless the instance has become a primary.
-    pub async fn drop_slot(&self, shard: &MultiShardSpec, id: &PoolerId, slot: &str) -> Result<(), Error> {
+    pub async fn drop_slot(&self, id: &PoolerId, slot: &str) -> Result<(), Error> {
         let statement = format!(
             "select pg_catalog.pg_drop_replication_slot({}) where pg_catalog.pg_is_in_recovery()",
             escape_literal(slot)

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::PoolerId;
 use tokio::time::sleep;
 
@@ -24,12 +23,7 @@ pub enum Commit {
 
 impl Access {
     /// Commits a transaction that leaves nothing behind. The error has the text of a refusal, or None if the call was lost.
-    pub(super) async fn test_commit(
-        &self,
-        shard: &MultiShardSpec,
-        primary: &PoolerId,
-        commit: Commit,
-    ) -> Result<(), Option<String>> {
+    pub(super) async fn test_commit(&self, primary: &PoolerId, commit: Commit) -> Result<(), Option<String>> {
         let pooler = self.pooler(primary).await.map_err(|_| None)?;
         let level = if commit == Commit::Local { "local" } else { "on" };
         // A transaction without WAL of its own would wait for nothing. A large object needs no table, and no subscriber sees it.

@@ -1,6 +1,5 @@
 //! Reloads the configuration of an instance, and measures its volumes.
 
-use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::roles::PoolerId;
 use postgres_protocol::escape::escape_literal;
 use serde::Deserialize;
@@ -41,12 +40,7 @@ impl Access {
     }
 
     /// Measures the data volume of an instance, and on request that of the backups. This writes to neither.
-    pub async fn measure(
-        &self,
-        shard: &MultiShardSpec,
-        id: &PoolerId,
-        with_backups: bool,
-    ) -> Result<Option<Measurement>, Error> {
+    pub async fn measure(&self, id: &PoolerId, with_backups: bool) -> Result<Option<Measurement>, Error> {
         const STAT: &str = r#"stat -f -c "%S %b %f %a""#;
         // The backups may be on a server that hangs.
         let backups = if with_backups {

@@ -19,7 +19,7 @@ pub use deposed::{
     a_deadlocked_primary_is_replaced, a_deposed_primary_holds_up_no_statement,
     kept_sessions_leave_a_silent_primary, silence_the_primary,
 };
-pub use superuser::poolers_have_their_own_superuser;
+pub use superuser::{each_pooler_uses_it, poolers_have_their_own_superuser};
 
 use super::backups;
 use super::failover::{another_primary, without_pod};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
@@ -19,6 +19,7 @@ use testbed::{Image, Node};
 use tokio::time::sleep;
 
 use super::backups::{backed_up, completed, request};
+use super::elections::each_pooler_uses_it;
 use super::failover::{another_primary, kill_instance, primary};
 use super::replicas::{SOME, are_replaced, restarts};
 use super::repository::{journal_is_restored, keep_journal};
@@ -209,7 +210,8 @@ async fn has_ended(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Checks that each workload of the stored cluster has its pods, with the programs and arguments that this build renders.
+/// Checks that each workload of the stored cluster has its pods, with the programs and arguments that this build renders,
+/// and that the data has got the role of the poolers.
 async fn has_todays_pods(cluster: &Cluster) -> anyhow::Result<()> {
     let programs = |spec: &Value| -> Vec<Value> {
         let containers =
@@ -226,7 +228,7 @@ async fn has_todays_pods(cluster: &Cluster) -> anyhow::Result<()> {
         let found = i32::try_from(pods.iter().filter(is_todays).count())?;
         ensure!(found == replicas, "{found} of the {replicas} pods of {} are today's", workload.name);
     }
-    Ok(())
+    each_pooler_uses_it(cluster).await
 }
 
 /// Output of a build of the operator.

@@ -355,7 +355,7 @@ mod tests {
         let no_data = || edit("", "/status", json!({"databases": {"short": {"initialized": "False"}}}));
         let path = "spec.databases.templates[0].spec";
         let volume = || json!({"filesystem": {"volumeClaimTemplate": volume("10Gi")}});
-        let upgrade = |phase: &str| vec![edit("", "/status/upgrade", json!({"phase": phase}))];
+        let upgrade = |phase: &str| vec![edit("", "/status", json!({"upgrade": {"phase": phase}}))];
         update(
             "U11",
             &[
@@ -383,7 +383,11 @@ mod tests {
                     policy("MULTI_CELL_AT_LEAST_2"),
                     &[&format!("Forbidden {path}.durabilityPolicy")],
                 ),
-                (upgrade("RollingOut"), own(s3("keyPrefix", json!("a"))), &[&format!("Forbidden {path}.backup")]),
+                (
+                    upgrade("RollingOut"),
+                    own(s3("keyPrefix", json!("a"))),
+                    &[&format!("Forbidden {path}.backup")],
+                ),
                 (upgrade("AwaitingWindow"), own(volume()), &[]),
                 // The same location at another place of the spec.
                 (shared(s3("keyPrefix", json!("a"))), own(s3("keyPrefix", json!("a"))), &[]),

@@ -23,7 +23,7 @@ pub async fn keep_free(shard: &MultiShard, cx: &Context, state: &ShardState) {
         state.roles.members.iter().filter(|(_, member)| member.role.is_some() && !member.stopped)
     {
         if let Ok(global) = topology::of_shard(shard, cx).await
-            && let Ok(1..) = global.free_reserve(&shard.spec, &member.id).await
+            && let Ok(1..) = global.free_reserve(&member.id).await
         {
             let note = format!(
                 "Ended sessions of superusers that had taken the reserved connections of pod {pod}. Give the \

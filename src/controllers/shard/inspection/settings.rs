@@ -94,7 +94,7 @@ pub async fn follow_takeover(inspector: &Inspector<'_>, answers: &BTreeMap<Strin
     let should_refuse = primary.is_taken_over && !backups::is_confirmed(shard, cx);
     for (pod, member) in &roles.members {
         if answers.get(pod).is_some_and(|answer| answer.is_taken_over != should_refuse)
-            && let Err(error) = global.follow_takeover(&shard.spec, &member.id).await
+            && let Err(error) = global.follow_takeover(&member.id).await
         {
             tracing::warn!(%error, pod, "it has not looked at the marks of its bucket");
         }
@@ -117,7 +117,7 @@ pub async fn repair(
     let (mut names, statements): (Vec<&str>, Vec<&str>) =
         repairs.iter().map(|(name, it)| (name.as_str(), it.as_str())).unzip();
     if !statements.is_empty() {
-        global.alter_system(&shard.spec, id, &statements).await?;
+        global.alter_system(id, &statements).await?;
     }
     if answer.is_primary && !answer.is_open {
         global.open_database(&shard.spec, id).await?;
@@ -131,7 +131,7 @@ pub async fn repair(
         global.keep_standbys(id).await?;
     }
     for slot in answer.left_slots.iter().filter(|_| roles.is_led() && roles.primary.as_deref() != Some(pod)) {
-        global.drop_slot(&shard.spec, id, slot).await?;
+        global.drop_slot(id, slot).await?;
         let note =
             format!("Dropped slot {} of the former primary {pod}; its consumer must start anew", quote(slot));
         cx.events.warning(*shard, EventReason::SlotDropped, note).await;

@@ -142,9 +142,9 @@ fn keep_primary(watched: &mut Option<Watched>, state: &ShardState) {
 async fn run(shard: MultiShard, cx: Context, primary: PoolerId, report: Sender<Test>) {
     let commits = async {
         let global = topology::of_shard(&shard, &cx).await.map_err(|_| None)?;
-        cx.topology.sql.test_commit(&global, &shard.spec, &primary, Commit::Local).await?;
+        cx.topology.sql.test_commit(&global, &primary, Commit::Local).await?;
         report.send_replace(Test::Replicating);
-        cx.topology.sql.test_commit(&global, &shard.spec, &primary, Commit::Replicated).await
+        cx.topology.sql.test_commit(&global, &primary, Commit::Replicated).await
     };
     let result = match commits.await {
         Ok(()) => Test::Passed,

@@ -59,9 +59,7 @@ pub async fn measure(
     }
     let backups = shard.spec.backup.filesystem.as_ref();
     let with_backups = is_primary && backups.is_some_and(|it| it.volume_claim_template.grow_up_to.is_some());
-    let Ok(Some(Measurement { measured, unarchived, slot })) =
-        global.measure(&shard.spec, id, with_backups).await
-    else {
+    let Ok(Some(Measurement { measured, unarchived, slot })) = global.measure(id, with_backups).await else {
         return false;
     };
     let mut volumes = measured.lines().map(Usage::read);

@@ -43,7 +43,7 @@ async fn busy_clients_stop_no_heartbeat(trial: &Trial<'_>) -> anyhow::Result<()>
     Ok(())
 }
 
-async fn each_pooler_uses_it(cluster: &Cluster) -> anyhow::Result<()> {
+pub async fn each_pooler_uses_it(cluster: &Cluster) -> anyhow::Result<()> {
     const USERS: &str = "select distinct usename from pg_stat_activity where backend_type = 'client backend'";
     for pod in cluster.ready().await?.pods {
         let name = pod.name_any();

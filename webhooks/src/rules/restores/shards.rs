@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use multigres_crds::labels::{self, Component, Labels};
+use multigres_crds::names;
 use multigres_crds::resolve::{key_ranges, table_groups};
 use multigres_crds::v1alpha1::{RestoreTarget, StringMap};
-use multigres_crds::names;
 
 use super::Restore;
 use crate::document::path::Path;

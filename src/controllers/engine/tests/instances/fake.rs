@@ -138,13 +138,7 @@ impl Sql for Instances {
         self.state.lock().finding.clone()
     }
 
-    async fn test_commit(
-        &self,
-        _: &Access,
-        _: &MultiShardSpec,
-        _: &PoolerId,
-        commit: Commit,
-    ) -> Result<(), Option<String>> {
+    async fn test_commit(&self, _: &Access, _: &PoolerId, commit: Commit) -> Result<(), Option<String>> {
         while self.state.lock().hanging == Some(commit) {
             sleep(Duration::from_secs(1)).await;
         }
