@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use multigres_crds::resolve;
+use multigres_crds::{migration, resolve};
 use serde_json::{Value, json};
 
 use crate::installation::{Installation, Namespace, eventually};
@@ -135,14 +135,18 @@ async fn store_with_shared_gateways(namespace: &Namespace<'_>) {
     namespace.opt_out(true).await;
     namespace.apply(SMALL).await.unwrap();
     converged(namespace, "small").await;
-    namespace.apply(&two_databases()).await.unwrap();
+    namespace.apply(&two_databases().replacen("\nspec:\n", "\nspec:\n  paused: true\n", 1)).await.unwrap();
     let mut alone = namespace.get("multigrescluster", "small").await.unwrap();
     alone["spec"]["databases"]["defaultDatabase"] = json!("audit");
     let alone = serde_json::from_value(alone).unwrap();
     let mut shard = json!(resolve::shards(&alone).find(|shard| shard.spec.database == "audit").unwrap());
+    shard["spec"]["pods"]["workloadRevision"] = json!(migration::FORMAT - 1);
+    let earlier = json!({"spec": {"pods": shard["spec"]["pods"]}}).to_string();
+    namespace.must(&["patch", "multishard", "small-app-default-0-inf", "--type=merge", "-p", &earlier]).await;
     let mut other = namespace.get("multishard", "small-app-default-0-inf").await.unwrap();
     shard["metadata"]["ownerReferences"] = other["metadata"]["ownerReferences"].take();
     namespace.with_input(&["create", "-f", "-"], &shard.to_string()).await.unwrap();
+    namespace.apply(&two_databases()).await.unwrap();
     let is_available =
         |shard: &Value| condition(shard, "Available").is_some_and(|(status, _)| status == "True");
     namespace.until("multishard", "small-audit-default-0-inf", "it is available", is_available).await;

@@ -15,13 +15,16 @@ mod tests;
 use json_patch::Patch;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{default_pgctld_image, default_values, is_managed};
-use multigres_crds::{defaults, labels};
+use multigres_crds::v1alpha1::MultigresCluster;
+use multigres_crds::{defaults, labels, migration};
 use serde::Serialize;
 use serde_json::Value;
 
 use self::additions::Additions;
 pub(crate) use self::short::outgrows_etcd;
+use crate::document::Document;
 use crate::document::object::Object;
+use crate::document::schema::Strictness;
 use crate::fast::json::Json;
 use crate::syntax::is_label_value;
 
@@ -55,6 +58,19 @@ pub fn cluster(spec: Json<'_>, old: Json<'_>) -> Defaults {
     }
     short::keep_class(&mut additions, spec, old);
     additions.finish()
+}
+
+/// A cluster from an earlier release, with the former values that its controller is about to store. None for any other.
+pub fn with_former_values(stored: Json<'_>) -> Option<Value> {
+    // Nearly every cluster has a format, and is not worth decoding once more.
+    if stored.field("status")?.field("format").is_some() {
+        return None;
+    }
+    let cluster = Document::<MultigresCluster>::decode(stored, Strictness::Server).ok()?.object;
+    let patch = migration::is_unmigrated(&cluster).then(|| migration::former_values(&cluster.spec))?;
+    let mut object = stored.value().ok()?;
+    json_patch::merge(object.get_mut("spec")?, &patch);
+    Some(object)
 }
 
 /// Stores a default in a new cluster. An update keeps the previous value, if there is one.

@@ -2,8 +2,7 @@
 
 use crate::v1alpha1::{MultigresClusterSpec, Observability, PodObservability};
 
-/// The settings for the pods of a cluster. None if all of them have their defaults, so that the children of
-/// existing clusters do not change.
+/// The settings for the pods of a cluster. None if all of them have their defaults.
 pub fn pod_observability(spec: &MultigresClusterSpec) -> Option<Box<PodObservability>> {
     let Observability { metrics, clients, .. } = spec.observability.as_deref()?;
     let metrics = metrics.filter(|metrics| *metrics);

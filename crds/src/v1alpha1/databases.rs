@@ -76,7 +76,7 @@ pub struct DatabasesSection {
     pub replace_lost_instances: Option<bool>,
     /// Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
     /// The Services of gateways have the type `ClusterIP`. A new cluster gets true if it has no `cells.templates`, or a
-    /// database with `cells`. When absent: false.
+    /// database with `cells`. Default otherwise: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub only_needed_components: Option<bool>,

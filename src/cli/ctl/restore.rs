@@ -133,19 +133,17 @@ mod tests {
     }
 
     #[test]
-    fn the_restored_cluster_has_the_table_groups_that_have_data() {
+    fn the_restored_cluster_has_all_table_groups_and_is_exposed_no_further() {
         let mut cluster: MultigresCluster =
             serde_saphyr::from_str(include_str!("../../../tests/samples/tablegroups-cluster.yaml")).unwrap();
-        for (default_database, expected) in
-            [(Some("other"), &["default", "orders_tg"][..]), (None, &["default"])]
-        {
+        for default_database in [Some("other"), None] {
             cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
             let restored = manifest(&cluster, "production_db", "again", None).unwrap();
             let databases = &restored["spec"]["databases"];
             let groups = databases["templates"][0]["spec"]["tableGroups"].as_array().unwrap();
             assert_eq!(
                 groups.iter().map(|group| group["name"].as_str().unwrap()).collect::<Vec<_>>(),
-                expected
+                ["default", "orders_tg"]
             );
             assert!(databases.get("defaultDatabase").is_none());
             let service = &restored["spec"]["cells"]["templates"][0]["spec"]["multiGateway"]["service"];

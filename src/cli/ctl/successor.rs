@@ -6,10 +6,8 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use kube::{Resource, ResourceExt};
-use multigres_crds::v1alpha1::{
-    Backup, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, OwnersActAs,
-};
-use multigres_crds::{defaults, resolve};
+use multigres_crds::resolve;
+use multigres_crds::v1alpha1::{Backup, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster};
 use multigres_webhooks::report::quote;
 use serde_json::{Value, json};
 
@@ -94,13 +92,10 @@ pub fn manifest(
     forget_recovery(&mut spec.backup);
     let databases = spec.databases.get_or_insert_default();
     databases.templates.retain(|template| template.name == database);
-    // The data may rely on this, and a new cluster has another default.
-    databases.owners_act_as.get_or_insert(OwnersActAs::Group);
     // Admission stores the only database of the new cluster here.
-    let default_database = databases.default_database.take();
-    let has_units = default_database.is_some();
+    databases.default_database = None;
     // The database gets the gateways of the cells, which must not expose it further than its own did.
-    if default_database.is_some_and(|name| name != database) {
+    if resolve::default_database(&cluster.spec) != Some(database) {
         let unit_of = databases.templates.first().map(|template| &template.spec);
         for cell in &mut spec.cells.templates {
             let service = resolve::gateway(&cluster.spec, Some(cell), unit_of).service;
@@ -108,8 +103,6 @@ pub fn manifest(
         }
     }
     if let Some(DatabaseTemplate { spec, .. }) = databases.templates.first_mut() {
-        // Without units, no other table group has ever had data.
-        spec.table_groups.retain(|group| has_units || group.name == defaults::TABLE_GROUP);
         (spec.restore_from, spec.import_from) = (None, None);
         forget_recovery(&mut spec.backup);
         // Clients of the old database must not reach the new one.

@@ -33,6 +33,8 @@ impl Lookup for OnlyTime {
 /// The findings about a manifest, which may replace an old manifest or an exported cluster.
 pub fn report(new: &Value, old: Option<&Value>) -> Result<Report, Cause> {
     let Some(old) = old else { return judged(new, None) };
+    let migrated = json::of(old, defaulting::with_former_values);
+    let old = migrated.as_ref().unwrap_or(old);
     // A stored object has got the defaults of a new one, as far as they existed at its creation.
     let is_exported = old["metadata"]["uid"].is_string();
     let stored = defaulted(old, is_exported.then_some(old));

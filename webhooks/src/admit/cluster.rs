@@ -4,9 +4,7 @@ use json_patch::jsonptr::PointerBuf;
 use json_patch::{AddOperation, PatchOperation};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use multigres_crds::defaults::ETCD_REPLICAS;
-use multigres_crds::migration;
 use multigres_crds::v1alpha1::MultigresCluster;
-use serde_json::Value;
 
 use super::{Admission, Phase, checked_documents, defaulted, documents, invalid};
 use crate::defaulting::{self, Defaults};
@@ -23,23 +21,10 @@ use crate::wire::review::{Operation, Request};
 /// Decides an update of a cluster from an earlier release as if its former values were stored already. So writing them is
 /// no change, and an update that comes first gets them too.
 pub fn migrated(request: &Request<'_>, decide: impl Fn(&Request<'_>) -> Verdict) -> Verdict {
-    match request.old_object.and_then(with_former_values) {
+    match request.old_object.and_then(defaulting::with_former_values) {
         Some(old) => json::of(&old, |old| decide(&Request { old_object: Some(old), ..*request })),
         None => decide(request),
     }
-}
-
-/// A stored cluster with its former values. None if it needs no migration.
-fn with_former_values(stored: Json<'_>) -> Option<Value> {
-    // Nearly every cluster has a format, and is not worth decoding once more.
-    if stored.field("status")?.field("format").is_some() {
-        return None;
-    }
-    let cluster = Document::<MultigresCluster>::decode(stored, Strictness::Server).ok()?.object;
-    let patch = migration::is_unmigrated(&cluster).then(|| migration::former_values(&cluster.spec))?;
-    let mut object = stored.value().ok()?;
-    json_patch::merge(object.get_mut("spec")?, &patch);
-    Some(object)
 }
 
 /// Adds defaults. Refuses only objects that the API server would refuse before it calls the validating webhook, in
