@@ -41,7 +41,7 @@ impl Changes {
     /// Shards are large, so those that have neither changed nor moved are dropped one by one.
     fn of_specs(old: &MultigresCluster, new: &MultigresCluster) -> Self {
         let [mut before, mut after] = [old, new].map(resolve::children_without_shards);
-        let mut old_shards = resolve::shards(old);
+        let mut old_shards = shards_before(old, new);
         for new_shard in resolve::shards(new) {
             match old_shards.next() {
                 Some(old_shard) if is_unchanged(&old_shard, &new_shard) => {}
@@ -56,6 +56,16 @@ impl Changes {
         let served = behind_own_gateways(&old.spec).into_iter().filter(|_| is_managed).cloned().collect();
         Self { before, after, served }
     }
+}
+
+/// The shards of the old spec. Databases that share gateways become units only with the update that ends the sharing.
+pub fn shards_before(old: &MultigresCluster, new: &MultigresCluster) -> impl Iterator<Item = MultiShard> {
+    let [shared, staying] = [old, new].map(|cluster| behind_own_gateways(&cluster.spec));
+    let is_separated = shared.len() > 1 && staying.len() <= 1;
+    resolve::shards(old).map(move |mut shard| {
+        shard.spec.unit &= !(is_separated && shard.spec.names().is_default());
+        shard
+    })
 }
 
 fn is_unchanged(old: &MultiShard, new: &MultiShard) -> bool {

@@ -17,7 +17,7 @@ use multigres_planner::Reason;
 use multigres_webhooks::knowledge::impact::{Plan, Severity, is_held, is_observed, readable};
 use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 
-use super::changes::Changes;
+use super::changes::{Changes, shards_before};
 use super::{ImpactCalculator, Line, safeguards, slots, typed};
 
 /// The consequences of some changes, and the lines about the logical slots that they lose.
@@ -157,7 +157,9 @@ fn from_running(
     lookup: &dyn Lookup,
 ) -> Option<[Outcome; 2]> {
     let Known::Yes(mut running) = lookup.controlled_children(old) else { return None };
-    let [before, after] = [old, new].map(resolve::children);
+    let before =
+        Children { shards: shards_before(old, new).collect(), ..resolve::children_without_shards(old) };
+    let after = resolve::children(new);
     if let Known::Yes(all) = lookup.children(&old.namespace().unwrap_or_default(), &old.name_any()) {
         adopt(&mut running, &after, &all);
     }
