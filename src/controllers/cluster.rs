@@ -51,7 +51,8 @@ pub struct Memory {
     bring_ups: PerObject<()>,
     /// The time at which the certificate of the components of each cluster expires, for metrics.
     pub certificate_expiry: PerObject<SystemTime>,
-    turn: upgrade::Turn,
+    /// Clusters whose upgrade has begun to roll out. Their cached statuses may not show it yet.
+    turns: PerObject<()>,
 }
 
 /// The state about one cluster.
@@ -71,7 +72,7 @@ impl Memory {
             clusters: PerObject::new(memories, "clusters"),
             bring_ups: PerObject::new(memories, "bring-ups"),
             certificate_expiry: PerObject::new(memories, "internal expiry"),
-            turn: upgrade::Turn::default(),
+            turns: PerObject::new(memories, "turns"),
         }
     }
 

@@ -317,18 +317,14 @@ mod tests {
         for (old, new, expected) in [
             (with(direct, None), with(direct, direct), &[][..]),
             (
-                with(None, None),
-                with(None, direct),
+                with(gateway, None),
+                with(gateway, direct),
                 &[
                     "the Secrets of web lead to the primary instead of a gateway",
-                    "direct clients get TLS only after the restart; poolers get 50 → 24 connections",
+                    "direct clients get TLS only after the restart; poolers get 190 → 80 connections",
                 ],
             ),
-            (
-                with(None, None),
-                with(None, gateway),
-                &["the Secrets of web get other parameters in their URIs"],
-            ),
+            (with(None, None), with(direct, None), &[]),
             (
                 with(direct, None),
                 with(gateway, None),
@@ -373,7 +369,7 @@ mod tests {
             ),
             (
                 service(json!({"type": "ClusterIP", "reads": true})),
-                inside(),
+                service(json!({"type": "ClusterIP", "reads": false})),
                 &["port for reads 5433 is closed"],
             ),
             (inside(), service(json!({})), &[]),
@@ -413,9 +409,9 @@ mod tests {
             json!({"enabled": true, "clients": peers.collect::<Vec<_>>()})
         };
         for (old, new, expected) in [
-            (json!({}), json!({"enabled": false}), &[][..]),
-            (json!({}), policy(&[]), &["networkPolicy.enabled"]),
-            (json!({}), policy(&["a"]), &["networkPolicy.enabled", "networkPolicy.clients"]),
+            (json!({}), policy(&[]), &[][..]),
+            (json!({"enabled": false}), json!({}), &["networkPolicy.enabled"]),
+            (json!({"enabled": false}), policy(&["a"]), &["networkPolicy.enabled", "networkPolicy.clients"]),
             (policy(&["a"]), json!({"enabled": false}), &["networkPolicy.enabled"]),
             (policy(&["a"]), policy(&["a", "b"]), &[]),
             (policy(&["a"]), policy(&["b"]), &["networkPolicy.clients"]),

@@ -95,7 +95,7 @@ fn a_cutover_and_extensions_are_announced() {
 fn a_move_of_backups_removes_no_volume() {
     let lines =
         consequences(|cluster| cluster["spec"]["backup"] = json!({"s3": {"bucket": "b", "region": "r"}}));
-    assert!(!lines.is_empty() && lines.iter().all(|line| !line.contains("removed")), "{lines:?}");
+    assert!(!lines.is_empty() && lines.iter().all(|line| !line.contains("volume")), "{lines:?}");
 }
 
 #[test]
@@ -117,6 +117,7 @@ fn the_most_disruptive_consequence_comes_first() {
             "users_db/0-inf us-west-2-replica: 3 → 1 instances; volumes are kept (Retain)",
             "multiadmin: 1 pod restarts (image latest → v2)",
             "multigateway us-east-1: 2 → 1 pods",
+            "users_db/0-inf backups: a volume that fills grows by itself, up to 2731Gi",
             "users_db/0-inf us-east-1-replica: volumes grow 100Gi → 1Ti online, no restart",
             "multigateway us-west-2: 2 → 4 pods",
         ]
@@ -148,7 +149,7 @@ fn restarts_of_instances_are_described_as_one_at_a_time() {
 }
 
 #[test]
-fn changed_parameters_restart_the_instances() {
+fn changed_parameters_are_named() {
     let consequences_of = |old: Value, new: Value| {
         let mut cluster: Value = serde_saphyr::from_str(SAMPLE).unwrap();
         let mut of = |settings: Value| {
@@ -168,7 +169,7 @@ fn changed_parameters_restart_the_instances() {
             "search_path default → a, b, c, d, e, f, g",
         ),
     ] {
-        let line = format!("users_db/0-inf: 6 pods restart one at a time, primary last ({change})");
+        let line = format!("users_db/0-inf: reloaded without a restart ({change})");
         assert_eq!(consequences_of(old, new), [line]);
     }
     assert!(consequences_of(parameters("4MB", "on"), parameters("4MB", "on")).is_empty());
@@ -177,9 +178,15 @@ fn changed_parameters_restart_the_instances() {
 #[test]
 fn a_port_for_reads_restarts_the_gateways() {
     let lines = consequences(|cluster| {
-        cluster["spec"]["cells"]["templates"][0]["spec"]["multiGateway"]["service"] = json!({"reads": true});
+        cluster["spec"]["cells"]["templates"][0]["spec"]["multiGateway"]["service"] = json!({"reads": false});
     });
-    assert_eq!(lines, ["multigateway us-east-1: 2 pods restart (reads)"]);
+    assert_eq!(
+        lines,
+        [
+            "multigateway us-east-1: port for reads 5433 is closed",
+            "multigateway us-east-1: 2 pods restart (reads)"
+        ]
+    );
 }
 
 #[test]
@@ -189,12 +196,6 @@ fn restarts_name_the_changed_setting() {
         let line = lines.iter().find(|line| line.contains("restart")).unwrap();
         line.rsplit_once('(').unwrap().1.trim_end_matches(')').to_owned()
     };
-    let add_database = |cluster: &mut Value| {
-        let mut database = cluster["spec"]["databases"]["templates"][0].clone();
-        database["name"] = json!("other");
-        cluster["spec"]["databases"]["templates"].as_array_mut().unwrap().push(database);
-    };
-    assert_eq!(reason(add_database), "databases");
     let encrypt = |cluster: &mut Value| {
         let gateway = &mut cluster["spec"]["cells"]["templates"][0]["spec"]["multiGateway"];
         gateway["tls"] = json!({"secretRef": {"name": "gateway"}});
@@ -251,7 +252,13 @@ fn volumes_grow_without_a_restart_whatever_the_sizing() {
         cluster
     };
     let lines = between(of("20Gi"), of("40Gi"));
-    assert!(!lines.is_empty() && lines.iter().all(|line| line.ends_with("online, no restart")), "{lines:#?}");
+    let is_harmless = |line: &String| {
+        ["no restart", "without a restart", "grows by itself"].iter().any(|it| line.contains(it))
+    };
+    assert!(
+        lines.iter().any(|line| line.ends_with("online, no restart")) && lines.iter().all(is_harmless),
+        "{lines:#?}"
+    );
 }
 
 #[test]
@@ -349,7 +356,7 @@ fn unpausing_announces_all_changes_made_meanwhile() {
         cluster["spec"]["paused"] = json!(true);
         cluster
     };
-    let removed = "database \"users_db\" removed: 6 pods deleted, 7 volumes deleted (Delete)";
+    let removed = "database \"users_db\" removed: 7 pods deleted, 7 volumes deleted (Delete)";
     let lines = knowing(&children, paused(edited.clone()), edited.clone());
     assert_eq!(
         [&lines[0], lines.last().unwrap()],

@@ -175,7 +175,7 @@ fn the_operator_has_minimal_permissions() {
         verbs(&rules, "", "persistentvolumeclaims"),
         ["get", "list", "watch", "create", "patch", "delete"]
     );
-    assert_eq!(verbs(&rules, "multigres.com", "multigresclusters"), ["list", "watch"]);
+    assert_eq!(verbs(&rules, "multigres.com", "multigresclusters"), ["list", "watch", "patch"]);
     assert_eq!(verbs(&rules, "multigres.com", "multishards/status"), ["patch"]);
     assert!(verbs(&rules, "apps", "daemonsets").is_empty());
     for rule in

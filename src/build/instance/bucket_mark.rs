@@ -190,6 +190,7 @@ esac"#;
             add_script(shard, &Owner::new("ns", "c", "1"), &mut manifests);
             manifests.iter().filter(|manifest| !built.contains(manifest)).count()
         };
+        shard.spec.backup.filesystem.as_mut().unwrap().server = Some(false);
         assert_eq!(scripts(&shard), 0);
         shard.spec.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
         assert_eq!(scripts(&shard), 1);

@@ -85,7 +85,9 @@ fn the_settings_of_a_bucket_equal_those_of_poolers() {
     let escaped = bucket(json!({"keyPrefix": "a$b"}));
     assert!(escaped.to_string().contains(r#""value":"/a$$b/"#), "{escaped}");
     let own = bucket(json!({"endpoint": "https://s3:7070", "credentialsSecretRef": {"name": "keys"}}));
-    assert!(has(&own, "PGBACKREST_REPO1_STORAGE_VERIFY_TLS", "n"), "{own}");
+    assert!(!own.to_string().contains("VERIFY_TLS"), "{own}");
+    let unverified = bucket(json!({"endpoint": "https://s3:7070", "insecureSkipVerify": true}));
+    assert!(has(&unverified, "PGBACKREST_REPO1_STORAGE_VERIFY_TLS", "n"), "{unverified}");
     assert!(has(&own, "PGBACKREST_REPO1_S3_URI_STYLE", "path"), "{own}");
     assert!(own.to_string().contains(r#""secretKeyRef":{"key":"AWS_ACCESS_KEY_ID","name":"keys"}"#), "{own}");
     let trusted = bucket(json!({"endpoint": "https://s3:7070", "caSecretRef": {"name": "ca"}}));
@@ -102,7 +104,10 @@ fn apparmor_annotations_of_containers_are_omitted() {
     shard.spec.pools[0].pod_annotations = serde_json::from_value(annotations).unwrap();
     let manifests = drill(&shard);
     let job = manifests.iter().find(|manifest| manifest.resource.kind == "Job").unwrap();
-    assert_eq!(job.pod_template().unwrap()["metadata"]["annotations"], json!({"team": "a"}));
+    assert_eq!(
+        job.pod_template().unwrap()["metadata"]["annotations"],
+        json!({"linkerd.io/inject": "disabled", "team": "a"})
+    );
 }
 
 #[test]
@@ -160,8 +165,9 @@ fn a_rehearsal_runs_the_wanted_images_with_the_wanted_libraries() {
     assert!(manifests.iter().all(|manifest| manifest.label(REHEARSAL) == Some(&rehearsal_label(&of))));
     let pod = pod(&manifests);
     let container = &pod["containers"][0];
-    let found =
-        [&container["image"], &pod["initContainers"][0]["image"], &pod["imagePullSecrets"][0]["name"]];
+    let installer =
+        pod["initContainers"].as_array().unwrap().iter().find(|it| it["name"] == "install-pgctld");
+    let found = [&container["image"], &installer.unwrap()["image"], &pod["imagePullSecrets"][0]["name"]];
     assert_eq!(found, ["postgres:17.7", "pgctld:b", "keys"]);
     let preloads = "session_preload_libraries = ''\nshared_preload_libraries = '$$libdir/a''b'\n";
     assert_eq!(variable(container, "PRELOADS"), Some(preloads));

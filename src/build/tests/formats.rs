@@ -9,14 +9,14 @@ use crate::build::digest::digest;
 
 /// The digest of each kind's pod templates, and the first format that has them. Never change a digest alone.
 const TEMPLATES: [(ChildKind, i32, &str); 5] = [
-    (ChildKind::TopoServer, 9, ""),
-    (ChildKind::MultiAdmin, 6, ""),
-    (ChildKind::MultiOrch, 9, ""),
-    (ChildKind::MultiCell, 7, ""),
-    (ChildKind::MultiShard, 9, ""),
+    (ChildKind::TopoServer, 9, "7cf58afb7154c7f7"),
+    (ChildKind::MultiAdmin, 6, "72776f964af6a1ca"),
+    (ChildKind::MultiOrch, 9, "692ad7647433fc26"),
+    (ChildKind::MultiCell, 7, "086177ef494f3b0d"),
+    (ChildKind::MultiShard, 9, "c5e66c2981a7c105"),
 ];
 /// The same for the resolved specs.
-const RESOLVED: (i32, &str) = (10, "");
+const RESOLVED: (i32, &str) = (10, "c172074b3e6a1a1d");
 
 /// Clusters that never change, unlike the samples: the shortest one, a single instance, and one with many options.
 fn children() -> [resolve::Children; 3] {

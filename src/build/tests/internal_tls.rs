@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::Service;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{CellTopoServer, ClusterTls, ReadSecret};
-use multigres_crds::{address, names};
+use multigres_crds::{address, labels, names};
 
 use super::*;
 use crate::build::internal_tls::{all_peers, peers};
@@ -17,6 +17,16 @@ fn with(internal: Option<bool>) -> Vec<Manifest> {
     let mut cluster = sample();
     cluster.spec.tls = Some(ClusterTls { internal });
     rendered(&cluster)
+}
+
+/// The pod templates without the server of the backups, which has only the certificates of pgBackRest.
+fn of_components(manifests: &[Manifest]) -> Vec<PodTemplateSpec> {
+    let mut templates = templates(manifests);
+    templates.retain(|it| {
+        it.metadata.as_ref().unwrap().labels.as_ref().unwrap()[labels::COMPONENT]
+            != labels::REPOSITORY_COMPONENT
+    });
+    templates
 }
 
 #[test]
@@ -42,7 +52,7 @@ fn golden_internal_tls() {
 #[test]
 fn every_component_uses_only_the_internal_certificate() {
     let server = names::internal_server(CLUSTER, NAMESPACE);
-    for pod in pods(&with(Some(true))) {
+    for pod in of_components(&with(Some(true))).into_iter().filter_map(|template| template.spec) {
         for container in containers(&pod) {
             let has_file = |option: &str, file: &str| {
                 let path = arg(container, option).unwrap_or_else(|| panic!("{}: {option}", container.name));
@@ -51,7 +61,7 @@ fn every_component_uses_only_the_internal_certificate() {
             match container.name.as_str() {
                 // It speaks plain text, so only the pooler in its own pod may reach it.
                 "pgctld" => assert_eq!(arg(container, "grpc-bind-address"), Some("127.0.0.1")),
-                "postgres-exporter" => {}
+                "postgres-exporter" | "name-user" | "install-pgctld" | "check-image" | "copy-data" => {}
                 "etcd" => {
                     for (option, file) in
                         [("cert-file", "tls.crt"), ("key-file", "tls.key"), ("trusted-ca-file", "ca.crt")]
@@ -85,7 +95,7 @@ fn every_component_uses_only_the_internal_certificate() {
 #[test]
 fn no_pod_mounts_the_key_of_the_authority() {
     let (own, authority) = (names::internal_tls(CLUSTER), names::internal_tls_authority(CLUSTER));
-    for pod in pods(&with(Some(true))) {
+    for pod in of_components(&with(Some(true))).into_iter().filter_map(|template| template.spec) {
         let secrets = pod.volumes.iter().flatten().filter_map(|volume| volume.secret.as_ref());
         let names: Vec<&str> = secrets.filter_map(|secret| secret.secret_name.as_deref()).collect();
         assert!(names.contains(&own.as_str()) && !names.contains(&authority.as_str()), "{names:?}");
@@ -112,9 +122,10 @@ fn the_http_port_of_the_admin_server_is_reachable_only_in_its_pod() {
 #[test]
 fn the_certificate_contains_every_name_that_clients_verify() {
     let names = peers(CLUSTER, NAMESPACE, &Environment::default()).dns_names;
-    let pods = pods(&with(Some(true)));
-    let etcd = pods.iter().flat_map(containers).find(|container| container.name == "etcd").unwrap();
-    let members = arg(etcd, "initial-cluster")
+    let manifests = with(Some(true));
+    let members = manifests
+        .iter()
+        .find_map(|it| it.body["data"]["ETCD_INITIAL_CLUSTER"].as_str())
         .unwrap()
         .split(',')
         .map(|member| member.split_once("=https://").unwrap().1.rsplit_once(':').unwrap().0.to_owned());
@@ -170,7 +181,7 @@ fn a_renewed_internal_certificate_replaces_all_pods() {
     for shard in &mut children.shards {
         shard.status.get_or_insert_default().internal_certificate = renewed();
     }
-    let templates = templates(&render_children(&children, &Environment::default()));
+    let templates = of_components(&render_children(&children, &Environment::default()));
     assert!(templates.len() > 5);
     for template in templates {
         let annotations = template.metadata.unwrap().annotations.unwrap();

@@ -12,8 +12,8 @@ fn short() -> MultigresCluster {
 #[test]
 fn a_database_overrides_the_shared_field_and_etcd_follows_either() {
     for (shared, own, shards, etcd) in [
-        (None, [None, None], [false, false], false),
-        (None, [Some(true), None], [true, false], false),
+        (None, [None, None], [true, true], true),
+        (Some(false), [Some(true), None], [true, false], false),
         (None, [Some(true), Some(true)], [true, true], true),
         (Some(true), [Some(false), None], [false, true], true),
         (Some(false), [Some(true), Some(true)], [true, true], false),

@@ -6,12 +6,14 @@ use generators::admissible;
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use multigres_crds::labels::Labels;
 use multigres_crds::v1alpha1::{NetworkPolicySettings, Observability, StringMap};
 use proptest::prelude::*;
 
 use super::*;
 use crate::build::ports::{
     ETCD_METRICS, EXPORTER_METRICS, GATEWAY_POSTGRES, GATEWAY_REPLICA, METRICS, PGCTLD_GRPC, PGCTLD_METRICS,
+    POSTGRES,
 };
 
 const NAMESPACE: &str = "multigres";
@@ -94,7 +96,19 @@ fn client_ports(manifests: &[Manifest], gateways: &StringMap) -> Vec<i32> {
     ["pg-port", "pg-replica-port"].into_iter().filter_map(port).collect()
 }
 
-/// A stranger can reach only the PostgreSQL ports of gateways. The cluster's own pods and the operator can reach
+/// The ports of PostgreSQL that pods offer to clients: those of gateways, and that of instances with direct access.
+fn open_ports(manifests: &[Manifest], pods: &StringMap) -> Vec<i32> {
+    if is_gateway(pods) {
+        return client_ports(manifests, pods);
+    }
+    let is_open = |shard: &MultiShard| {
+        let instances = Labels::of_shard(&shard.spec.names()).selector();
+        shard.spec.has_direct_access() && instances.iter().all(|(key, value)| pods.get(key) == Some(value))
+    };
+    Vec::from_iter(all("MultiShard", manifests).iter().any(is_open).then_some(POSTGRES))
+}
+
+/// A stranger can reach only the [`open_ports`]. The cluster's own pods and the operator can reach
 /// everything.
 fn check(cluster: MultigresCluster) {
     let name = cluster.metadata.name.clone().unwrap();
@@ -110,7 +124,7 @@ fn check(cluster: MultigresCluster) {
         client("multigres-system", &[]),
     ];
     for (pods, ports) in targets(&manifests) {
-        let open = if is_gateway(&pods) { client_ports(&manifests, &pods) } else { Vec::new() };
+        let open = open_ports(&manifests, &pods);
         for port in ports {
             for trusted in [&own, &operator] {
                 assert!(reaches(&policies, &pods, trusted, port), "{pods:?} {port}");
@@ -127,7 +141,7 @@ fn check(cluster: MultigresCluster) {
 }
 
 #[test]
-fn other_pods_reach_only_gateways_in_the_samples() {
+fn other_pods_reach_only_postgresql_in_the_samples() {
     check(sample());
     check(every_option());
 }
@@ -135,7 +149,7 @@ fn other_pods_reach_only_gateways_in_the_samples() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
     #[test]
-    fn other_pods_reach_only_gateways_in_any_cluster(cluster in admissible()) {
+    fn other_pods_reach_only_postgresql_in_any_cluster(cluster in admissible()) {
         check(serde_json::from_value(cluster).unwrap());
     }
 }
@@ -165,7 +179,7 @@ fn clients_of_metrics_reach_only_ports_with_metrics() {
     let policies = policies(&manifests);
     let (known, unknown) = (client("monitoring", &[]), client("elsewhere", &[]));
     for (pods, ports) in targets(&manifests) {
-        let open = if is_gateway(&pods) { client_ports(&manifests, &pods) } else { Vec::new() };
+        let open = open_ports(&manifests, &pods);
         for port in ports {
             let is_metrics = [METRICS, PGCTLD_METRICS, EXPORTER_METRICS, ETCD_METRICS].contains(&port);
             let is_open = open.contains(&port);
@@ -180,12 +194,12 @@ fn selector_of(key: &str, value: &str) -> LabelSelector {
 }
 
 #[test]
-fn network_policies_are_off_by_default() {
-    for enabled in [None, Some(false)] {
+fn network_policies_are_on_by_default() {
+    for enabled in [None, Some(true), Some(false)] {
         let mut cluster = sample();
         cluster.spec.network_policy =
             Some(Box::new(NetworkPolicySettings { enabled, ..NetworkPolicySettings::default() }));
-        assert_eq!(yaml(&rendered(&cluster)), yaml(&rendered(&sample())), "{enabled:?}");
+        assert_eq!(policies(&rendered(&cluster)).is_empty(), enabled == Some(false), "{enabled:?}");
     }
 }
 

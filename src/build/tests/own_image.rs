@@ -92,14 +92,11 @@ fn each_container_of_an_own_image_has_its_user_and_locale() {
 
 /// Earlier clusters have no image with pgctld, whatever the name of their PostgreSQL image.
 #[test]
-fn a_cluster_without_a_pgctld_image_only_checks_its_own() {
+fn a_cluster_without_a_pgctld_image_gets_the_default_one() {
     let mut stored = stock();
     stored.spec.databases.as_mut().unwrap().images = None;
     for set in pools(&rendered(&stored)) {
         let pod = set.spec.unwrap().template.spec.unwrap();
-        assert_eq!(
-            init_containers(&pod),
-            ["name-user", "check-image", "copy-data", "pgctld"].map(|name| (name, "postgres:15.3"))
-        );
+        assert_eq!(init_containers(&pod)[1], ("install-pgctld", multigres_crds::defaults::POSTGRES_IMAGE));
     }
 }

@@ -127,7 +127,15 @@ proptest! {
             let mut selector = service.spec.as_ref().unwrap().selector.clone().unwrap();
             // The StatefulSet controller adds this label.
             selector.remove("statefulset.kubernetes.io/pod-name");
-            prop_assert_eq!(selected(&selector, &pods).len(), 1, "{:?}", service.metadata.name);
+            // The Services of direct clients select among all pools of their shard, by name or by this label.
+            selector.remove(labels::SERVES_READS);
+            let found = selected(&selector, &pods);
+            if selector.get(labels::COMPONENT).is_some_and(|it| it == "multipooler") && !selector.contains_key(labels::POOL) {
+                let shards: BTreeSet<_> = found.iter().map(|workload| shard_of(&pods[workload])).collect();
+                prop_assert_eq!(shards, BTreeSet::from([shard_of(service.metadata.labels.as_ref().unwrap())]));
+            } else {
+                prop_assert_eq!(found.len(), 1, "{:?}", service.metadata.name);
+            }
         }
         for set in pools(&manifests) {
             let name = set.spec.unwrap().service_name;
@@ -150,8 +158,10 @@ proptest! {
             });
             let matching: Vec<_> = matching.collect();
             let component = labels[labels::COMPONENT].as_str();
-            prop_assert_eq!(matching.len(), usize::from(["etcd", "celletcd", "multipooler"].contains(&component)), "{}", pod);
+            let needs_one = ["etcd", "celletcd", "multipooler"].contains(&component);
+            prop_assert!((usize::from(needs_one)..=1).contains(&matching.len()), "{}", pod);
             for budget in matching {
+                prop_assert_eq!(&budget.metadata.labels.as_ref().unwrap()[labels::COMPONENT], component);
                 prop_assert_eq!(shard_of(budget.metadata.labels.as_ref().unwrap()), shard_of(labels));
             }
         }

@@ -95,6 +95,7 @@ fn pg_hba_allows_replication_from_every_address() {
 fn each_shard_has_one_backup_volume_of_its_own() {
     let mut cluster = every_option();
     cluster.spec.databases.as_mut().unwrap().templates[0].spec.backup = None;
+    cluster.spec.databases.as_mut().unwrap().backup_server = Some(false);
     let manifests = rendered(&cluster);
     let mut claims = std::collections::BTreeMap::new();
     for set in pools(&manifests) {
@@ -463,6 +464,7 @@ fn pod_templates_contain_digests_only_of_changed_secrets() {
     let manifests = rendered(&sample());
     let mut cell: MultiCell = all("MultiCell", &manifests).remove(0);
     let mut shard: MultiShard = all("MultiShard", &manifests).remove(0);
+    shard.spec.backup.filesystem.as_mut().unwrap().server = Some(false);
     let built = |cell: &MultiCell, shard: &MultiShard| {
         let env = Environment::default();
         [templates(&cell.build(&env)), templates(&shard.build(&env))].concat()

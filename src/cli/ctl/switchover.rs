@@ -16,7 +16,7 @@ use multigres_crds::{labels, names};
 use multigres_planner::backup::part::has_ended;
 use multigres_planner::roles::{PoolerState, Role};
 use multigres_planner::shard as planner;
-use multigres_planner::shard::{BackupTask, Pool, Purpose, ShardState, may_go};
+use multigres_planner::shard::{BackupTask, Pool, Purpose, ShardState, Wait, may_go};
 use multigres_webhooks::report::quote;
 use serde_json::json;
 
@@ -189,6 +189,9 @@ fn movable<'s>(shard: &'s MultiShard, backups: &[MultigresBackup]) -> anyhow::Re
     }
     let primary = shard.status.as_ref().and_then(|status| status.primary.as_deref());
     let primary = primary.context("its primary is not known")?;
+    // Without a handover, the other voter of a pair could not be elected.
+    let voters: i32 = shard.spec.voting_pools().map(|pool| pool.replicas).sum();
+    ensure!(!shard.spec.paused || voters > 2, "{}", Wait::Copies(primary.to_owned()));
     let purpose = if shard.spec.paused { Purpose::Replace } else { Purpose::Switch };
     may_go(&ready_state(shard, primary, backups), primary, purpose).map_err(|wait| anyhow!("{wait}"))?;
     Ok(primary)

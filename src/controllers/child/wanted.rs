@@ -87,7 +87,7 @@ mod tests {
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let manifests = shard.build(&Environment::default());
-        for (existing, expected) in [(None, &[][..]), (Some(0), &[0, 0, 0]), (Some(2), &[1, 1, 1])] {
+        for (existing, expected) in [(None, &[][..]), (Some(0), &[0; 4]), (Some(2), &[1; 4])] {
             let mut wanted = Wanted::all(&manifests);
             let set = |replicas| json!({"kind": "StatefulSet", "spec": {"replicas": replicas}});
             wanted.hold_new_pods(|_| existing.map(|replicas: i32| Observed::project(&set(replicas))));
@@ -96,7 +96,7 @@ mod tests {
         }
         let mut wanted = Wanted::all(&manifests);
         wanted.hold_new_pods(|key| (key.kind == "Pod").then(|| Observed::project(&json!({"kind": "Pod"}))));
-        assert_eq!(wanted.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), [1, 1, 1]);
+        assert_eq!(wanted.manifests.iter().filter_map(Manifest::replicas).collect::<Vec<_>>(), [1; 4]);
     }
 
     #[test]

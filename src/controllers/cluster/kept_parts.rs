@@ -166,6 +166,8 @@ fn keep_cell(orch: Option<&mut MultiOrch>, existing: Option<&MultiOrch>, cell: &
 
 #[cfg(test)]
 mod tests {
+    use multigres_crds::v1alpha1::MultiOrchSpec;
+
     use kube::runtime::reflector;
     use kube::runtime::watcher::Event;
     use multigres_crds::kind::HasKind;
@@ -229,7 +231,8 @@ mod tests {
     fn a_protected_cluster_keeps_all_removed_parts() {
         let (nothing, before) = kept(|_| {});
         assert_eq!((nothing, trouble(&Kept::default())), (Kept::default(), None));
-        let orch = before.orch.as_ref().map(|orch| orch.spec.clone());
+        // A cluster that is left with one cell gets a spare orchestrator.
+        let orch = before.orch.as_ref().map(|orch| MultiOrchSpec { replicas: 2, ..orch.spec.clone() });
 
         let remove_all = |cluster: &mut MultigresCluster| {
             cluster.spec.databases = None;

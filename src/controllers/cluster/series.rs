@@ -88,7 +88,7 @@ fn manifest(on: &BTreeSet<Switch>) -> MultigresCluster {
     if !has(Removed) {
         templates.push(json!({"name": "b", "spec": {
             "pools": pools(if has(Fewer) { 3 } else { 4 }),
-            "postgresql": {"parameters": {"work_mem": if has(Parameter) { "8MB" } else { "4MB" }}},
+            "postgresql": {"parameters": {"wal_buffers": if has(Parameter) { "8MB" } else { "4MB" }}},
             "importFrom": {"method": "Logical", "secretRef": {"name": "old"}, "cutover": has(Cutover)},
         }}));
     }
@@ -316,7 +316,7 @@ fn harms(before: Option<&MultiShardSpec>, after: Option<&MultiShardSpec>) -> Vec
             all.extend([
                 (Harm::Shrinking, shrinks),
                 (Harm::ScaledLoss, shrinks && policy == Retention::Delete),
-                (Harm::Restart, old.parameters["work_mem"] != new.parameters["work_mem"]),
+                (Harm::Restart, old.parameters["wal_buffers"] != new.parameters["wal_buffers"]),
             ]);
         }
         (None, _) => {}

@@ -10,13 +10,11 @@ use std::collections::BTreeSet;
 
 use kube::ResourceExt;
 use kube::api::ApiResource;
-use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::{ChildKind, StoredObject};
 use multigres_crds::labels::Labels;
 use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::{ChangesStatus, MultiShard, MultigresCluster, UpgradePhase, UpgradeStatus};
 use multigres_crds::{migration, with_child_type};
-use parking_lot::Mutex;
 use serde_json::json;
 
 use self::phase::Obstacle;
@@ -25,10 +23,6 @@ use crate::controllers::child::tenant::InCluster;
 use crate::controllers::child::{topology, upgrade};
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-
-/// The cluster whose rollout this process has begun last. The cached statuses may not show that yet.
-#[derive(Default)]
-pub struct Turn(Mutex<Option<ObjectRef<MultigresCluster>>>);
 
 /// Writes the former values into the spec of a cluster that an earlier release has stored. Returns the cluster with them,
 /// also if the write has failed. None if nothing is missing.
@@ -172,23 +166,22 @@ fn lacks_backup(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
 
 /// Takes the turn, or returns the cluster that has it. A paused cluster has none, because its rollout stands still.
 fn take_turn(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
-    let mut turn = cx.memory.turn.0.lock();
+    let mut turns = cx.memory.turns.lock();
     let holder = cx.stores.clusters.find(|other| {
         let phase = other.status.as_ref().and_then(|status| Some(status.upgrade.as_ref()?.phase));
-        let has_begun = phase.is_some() && turn.as_ref() == Some(&ObjectRef::from_obj(other));
         other.uid_str() != cluster.uid_str()
             && !super::paused(other)
             && other.metadata.deletion_timestamp.is_none()
-            && (has_begun || phase == Some(UpgradePhase::RollingOut))
+            && (turns.contains_key(other.uid_str()) || phase == Some(UpgradePhase::RollingOut))
     });
     if holder.is_none() {
-        *turn = Some(ObjectRef::from_obj(cluster));
+        turns.insert(cluster.uid_str().to_owned(), ());
     }
     holder.map(|other| format!("{}/{}", other.namespace_str(), other.name_any()))
 }
 
 fn give_up_turn(cluster: &MultigresCluster, cx: &Context, upgrade: Option<&UpgradeStatus>) {
     if upgrade.is_none_or(|upgrade| upgrade.phase != UpgradePhase::RollingOut) {
-        cx.memory.turn.0.lock().take_if(|holder| *holder == ObjectRef::from_obj(cluster));
+        cx.memory.turns.remove(cluster.uid_str());
     }
 }

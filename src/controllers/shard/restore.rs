@@ -327,22 +327,16 @@ mod tests {
         let text = include_str!("../../../tests/samples/tablegroups-cluster.yaml");
         let mut cluster: v1alpha1::MultigresCluster = serde_saphyr::from_str(text).unwrap();
         cluster.spec.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
-        for (default_database, expected) in [
-            (
-                Some("production_db"),
-                [Some(""), Some("/shards/orders_tg/0-80"), Some("/shards/orders_tg/80-inf")],
-            ),
-            (None, [Some(""), None, None]),
-        ] {
-            cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
-            let prefix = |shard: MultiShard| match repository_of(&shard)? {
-                Repository::Bucket { prefix, .. } => Some(prefix),
-                other => panic!("{other:?}"),
-            };
-            let prefixes: Vec<_> = multigres_crds::resolve::shards(&cluster).map(prefix).collect();
-            let full = |end: &str| format!("example-sharded-cluster/production_db{end}");
-            assert_eq!(prefixes, expected.map(|end| end.map(full)));
-        }
+        let prefix = |shard: MultiShard| match repository_of(&shard)? {
+            Repository::Bucket { prefix, .. } => Some(prefix),
+            other => panic!("{other:?}"),
+        };
+        let prefixes: Vec<_> = multigres_crds::resolve::shards(&cluster).map(prefix).collect();
+        let full = |end: &str| format!("example-sharded-cluster/production_db{end}");
+        assert_eq!(
+            prefixes,
+            ["", "/shards/orders_tg/0-80", "/shards/orders_tg/80-inf"].map(|end| Some(full(end)))
+        );
     }
 
     #[test]

@@ -12,7 +12,8 @@ fn with(default: Option<&str>, databases: &[&str]) -> Value {
     json!({"metadata": {"name": "c", "namespace": "n"}, "spec": {
         "globalTopoServer": {"rootPath": "/m"},
         "cells": {"templates": [{"name": "east", "spec": {}}]},
-        "databases": {"defaultDatabase": default, "templates": templates},
+        "orchestrator": {"spec": {"replicas": 1}},
+        "databases": {"defaultDatabase": default, "backupServer": false, "templates": templates},
     }})
 }
 
@@ -39,6 +40,19 @@ fn a_database_comes_and_goes_without_a_restart_of_the_others() {
     assert_eq!(between(two(), one()), ["database \"b\" removed: 6 pods deleted, 4 volumes kept (Retain)"]);
 }
 
+/// The children of a cluster whose shards all run in its own root.
+struct Shared(Value);
+
+impl Lookup for Shared {
+    fn controlled_children(&self, _: &MultigresCluster) -> Known<Children> {
+        let mut children = resolve::children(&cluster(self.0.clone()));
+        for shard in &mut children.shards {
+            shard.spec.unit = false;
+        }
+        Known::Yes(children)
+    }
+}
+
 #[test]
 fn a_database_that_leaves_shared_gateways_stops() {
     let (shared, separate) = (with(None, &["a", "b"]), with(Some("a"), &["a", "b"]));
@@ -47,15 +61,16 @@ fn a_database_that_leaves_shared_gateways_stops() {
         "database \"b\": clients must connect to the new host c-multigateway-b-east, as in its Secrets",
         "database \"b\": not reachable from outside of Kubernetes without its gateway.service.type",
         FORGET,
-        "multiorch east: 1 pod restarts (databases)",
-        "multigateway east of b/0-inf added: 2 pods",
-        "multiorch east of b/0-inf added: 1 pod",
     ];
     assert_eq!(between(shared.clone(), separate.clone()), expected);
-    // The same was written while the cluster was paused.
+    // The same was written while the cluster was paused, or its upgrade waits for this step.
     let mut paused = separate.clone();
     paused["spec"]["paused"] = json!(true);
-    assert_eq!(knowing(&Before(shared.clone()), paused, separate.clone()), expected[..5]);
+    let mut blocked = shared.clone();
+    blocked["status"] = json!({"changes": {"waiting": ["a restart"]}});
+    for old in [paused, blocked] {
+        assert_eq!(knowing(&Shared(shared.clone()), old, separate.clone()), expected);
+    }
     let mut exposed = separate;
     exposed["spec"]["databases"]["templates"][1]["spec"]["gateway"] =
         json!({"service": {"type": "LoadBalancer"}});

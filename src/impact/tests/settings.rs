@@ -9,6 +9,7 @@ const LOSS: &str = "database \"users_db\": logical slots will not follow the pri
 #[test]
 fn each_change_reloads_or_restarts_and_names_the_slots_that_it_loses() {
     let mut old: Value = serde_saphyr::from_str(SAMPLE).unwrap();
+    old["spec"]["databases"]["postgresql"] = json!({"sizing": "None"});
     old["status"] = json!({"databases": {"users_db": {"logicalSlots": ["cdc", "other"]}}});
     let restart = |why: &str| vec![format!("{RESTARTS} ({why})"), LOSS.to_owned()];
     let rules = "database \"users_db\": pgHba: other rules decide who can log in; open sessions stay";

@@ -19,6 +19,7 @@ fn view(available: Truth) -> ClusterView {
         cell.status = Some(MultiCellStatus { gateway_available: available, ..MultiCellStatus::default() });
     }
     for shard in &mut children.shards {
+        shard.spec.connection = Some(Connection::Gateway);
         shard.status = Some(MultiShardStatus { serving_writes: available, ..MultiShardStatus::default() });
     }
     ClusterView {

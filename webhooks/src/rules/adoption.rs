@@ -305,11 +305,11 @@ mod tests {
                 There::with(MultiCell, &spec("/podLabels", json!({"a": "b"}))),
                 &["MultiCell \"c-a\" spec.podLabels: {…} → none"],
             ),
-            // For an immutable field, the error names the field of the cluster.
             (
                 There::with(TopoServer, &spec("/replicas", json!(5))),
-                &["Invalid spec.globalTopoServer.managedSpec.replicas"],
+                &["TopoServer \"c-etcd\" spec.replicas: 5 → 3"],
             ),
+            // For an immutable field, the error names the field of the cluster.
             (
                 There::with(MultiShard, &spec("/pools/0/dataVolumeClaimTemplate", volume("20Gi"))),
                 &[

@@ -129,8 +129,12 @@ mod tests {
         vec![edit("/spec", "/backup", backup)]
     }
 
+    const ON_ONE_VOLUME: &str = "backups are on one volume: its loss costs all earlier times, but no data of the instances; use backup.s3";
+
     #[test]
     fn default_and_small_backup_volumes_cause_a_warning() {
+        let unserved = || vec![edit("/spec/databases", "/backupServer", json!(false))];
+        let fixed = edit("/spec/databases", "/backupVolumeFollowsData", json!(false));
         let needs = |size: &str| {
             format!(
                 "no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass"
@@ -147,13 +151,14 @@ mod tests {
         create(
             "W11",
             &[
-                (vec![], &[&needs("10Gi")]),
-                (sized("27Gi"), &[&needs("27Gi")]),
-                (vec![large], &[&needs("10Gi"), for_data]),
+                (vec![], &[ON_ONE_VOLUME]),
+                (unserved(), &[&needs("10Gi")]),
+                ([unserved(), sized("27Gi")].concat(), &[&needs("27Gi")]),
+                (vec![large, fixed], &[ON_ONE_VOLUME, for_data]),
                 (explicit("9Gi", 7), &[]),
                 (explicit("9Gi", 14), &[for_retention]),
                 ([explicit("9Gi", 7), plain].concat(), &[for_plain]),
-                (vec![edit(SHORT, "/spec/backup", s3())], &[&needs("10Gi")]),
+                (vec![edit(SHORT, "/spec/backup", s3())], &[ON_ONE_VOLUME]),
                 (vec![edit("/spec", "/backup", s3())], &[]),
                 (vec![edit("/spec", "/databases", json!(null))], &[]),
                 (vec![edit("/spec/databases", "/managed", json!(false))], &[]),
@@ -172,15 +177,13 @@ mod tests {
         let small = |size: &str, field: &str| {
             format!("\"short\": {size} is too small for 7 full backups of up to 500Gi; set {field} to 1334Gi")
         };
-        let shared =
-            "no spec.backup: each shard needs a 27Gi ReadWriteMany volume of the default StorageClass";
         let limit = "growUpTo of the backup volume";
         create(
             "W11",
             &[
                 (
                     [sized("27Gi"), data("500Gi")].concat(),
-                    &[shared, &small("27Gi", "databases.backupVolumeSize")],
+                    &[ON_ONE_VOLUME, &small("27Gi", "databases.backupVolumeSize")],
                 ),
                 ([explicit("27Gi", 7), data("20Gi")].concat(), &[]),
                 ([explicit("27Gi", 7), data("500Gi")].concat(), &[&small("27Gi", limit)]),

@@ -41,11 +41,15 @@ mod tests {
     #[test]
     fn a_limit_below_the_size_of_the_pool_causes_a_warning() {
         let limit = |limit: i32| {
-            vec![edit(
-                SHORT,
-                "/spec/roles",
-                json!([{"name": "web", "access": "readWrite", "connectionLimit": limit}]),
-            )]
+            vec![
+                edit(SHORT, "/spec/connection", json!("Gateway")),
+                edit(SHORT, "/spec/postgresql", json!({"sizing": "None"})),
+                edit(
+                    SHORT,
+                    "/spec/roles",
+                    json!([{"name": "web", "access": "readWrite", "connectionLimit": limit}]),
+                ),
+            ]
         };
         let warning =
             "role \"web\": sessions fail above connectionLimit 49 instead of waiting; use at least 50";

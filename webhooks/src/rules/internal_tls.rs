@@ -38,7 +38,7 @@ mod tests {
             "W30",
             &[
                 (vec![], &[]),
-                (vec![tls()], warned),
+                (vec![tls()], &[]),
                 (vec![tls(), policy(false)], warned),
                 (vec![tls(), policy(true)], &[]),
             ],
@@ -46,7 +46,7 @@ mod tests {
         update(
             "W30",
             &[
-                (vec![tls()], vec![edit("/spec", "/paused", json!(true))], &[]),
+                (vec![tls(), policy(false)], vec![edit("/spec", "/paused", json!(true))], &[]),
                 (vec![tls(), policy(true)], vec![policy(false)], warned),
             ],
         );

@@ -304,12 +304,18 @@ mod tests {
     #[test]
     fn unintended_access_causes_a_warning() {
         let web = json!({"name": "web", "access": "owner"});
-        let rules = |rules| vec![edit(SHORT, "/spec/roles", json!([web])), edit(SHORT, "/spec/pgHba", rules)];
+        let rules = |rules| {
+            vec![
+                edit(SHORT, "/spec/connection", json!("Gateway")),
+                edit(SHORT, "/spec/roles", json!([web])),
+                edit(SHORT, "/spec/pgHba", rules),
+            ]
+        };
         let [host, local] = ["host", "local"].map(|type_| json!({"type": type_, "method": "reject"}));
         let admit = |role: &str, database: &str| json!({"type": "hostssl", "roles": [role], "databases": [database], "method": "scram-sha-256"});
         let bypass = |access: &str| {
             let both = json!([web, {"name": "a", "access": access, "attributes": ["bypassrls"]}]);
-            vec![edit(SHORT, "/spec/roles", both)]
+            vec![edit("/spec/databases", "/ownersActAs", json!("Group")), edit(SHORT, "/spec/roles", both)]
         };
         let locked = |type_: &str| {
             format!("pgHba rejects role \"web\" in \"short\"; admit it with type: {type_} above the reject")

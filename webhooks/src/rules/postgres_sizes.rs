@@ -285,7 +285,7 @@ mod tests {
                 (
                     with(&json!({"work_mem": "64MB"}), "1Gi"),
                     &[
-                        "\"short/default\": PostgreSQL may need 6626MB, but its memory limit is 1Gi: lower work_mem",
+                        "\"short/default\": PostgreSQL may need 13028MB, but its memory limit is 1Gi: lower work_mem",
                     ],
                 ),
                 (
@@ -303,7 +303,7 @@ mod tests {
                 (
                     with(&json!({"maintenance_work_mem": "1GB"}), "1Gi"),
                     &[
-                        "\"short/default\": PostgreSQL may need 3302MB, but its memory limit is 1Gi: lower maintenance_work_mem",
+                        "\"short/default\": PostgreSQL may need 3402MB, but its memory limit is 1Gi: lower maintenance_work_mem",
                     ],
                 ),
                 (
@@ -327,7 +327,8 @@ mod tests {
                 (with(&json!({"work_mem": "1MB"}), "1Gi"), &[]),
                 ([with(&json!({}), "1Gi"), small_volume()].concat(), &[]),
                 (
-                    small_volume(),
+                    [small_volume(), vec![edit(SHORT, "/spec/postgresql", json!({"sizing": "None"}))]]
+                        .concat(),
                     &[
                         "\"short/default\": WAL may take 5096MB of a volume of 2Gi: set postgresql.sizing to Auto",
                     ],

@@ -109,8 +109,8 @@ mod tests {
                 (own(connections("200")), own(connections("300")), &[]),
                 (own(connections("200")), own(connections("100")), &[&refused]),
                 (own(connections("200")), own(connections("many")), &[]),
-                // Multigres sets 60.
-                (own(connections("200")), own(json!(null)), &[&refused]),
+                // Automatic sizing sets 200.
+                (own(connections("300")), own(json!(null)), &[&refused]),
                 (own(connections("50")), own(json!(null)), &[]),
                 (own(connections("70")), shared(connections("60")), &[]),
                 (

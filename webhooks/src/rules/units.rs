@@ -190,6 +190,7 @@ mod tests {
     use crate::engine::testing::{Children, found};
     use crate::judge::{self, Context};
     use crate::knowledge::lookup::Offline;
+    use crate::testing::reviews::children;
     use crate::testing::reviews::edited;
     use crate::testing::{decode, with_databases};
 
@@ -233,7 +234,11 @@ mod tests {
     #[test]
     fn a_database_moves_only_to_children_that_will_exist() {
         let refused = ["Forbidden spec.databases.defaultDatabase"];
-        let shared = Children::of_cluster(&with_databases("a b"), &SECTIONS);
+        // Each database has its shard in the cluster's own root.
+        let alone = |name| serde_json::from_value(with_databases(name)).unwrap();
+        let of = |(kind, name)| children(kind, &alone(name)).into_iter().map(move |child| (kind, child));
+        let parts = SECTIONS.into_iter().map(|kind| (kind, "a")).chain([(ChildKind::MultiShard, "b")]);
+        let shared = Children::of(parts.flat_map(of));
         let prepared = Children::of_cluster(&with_databases("*a a b"), &SECTIONS);
         for section in SECTIONS.map(ChildKind::section) {
             let (old, new) = (without(section, "a b"), without(section, "*a a b"));

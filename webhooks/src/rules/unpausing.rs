@@ -88,7 +88,7 @@ mod tests {
         assert!(found("W16", &small(), Some(&small()), &edits).is_empty());
         assert!(found("W16", &paused, Some(&paused), &edits).is_empty());
         assert!(found("W16", &small(), None, &edits).is_empty());
-        let gone = "unpausing creates 7 objects, such as MultiCell \"c-a\"";
+        let gone = "unpausing creates 10 objects, such as MultiCell \"c-a\"";
         assert_eq!(found("W16", &small(), Some(&paused), &Children::default()), [gone]);
     }
 }

@@ -135,7 +135,12 @@ mod tests {
         let no_gateways = (0..2).map(|cell| {
             edit("/spec", &format!("/cells/templates/{cell}/spec"), json!({"multiGateway": {"replicas": 0}}))
         });
-        let no_gateways = no_gateways.chain([edit("/spec", "/databases/templates/1", json!(null))]).collect();
+        let no_gateways = no_gateways
+            .chain([
+                edit(SHORT, "/spec/connection", json!("Gateway")),
+                edit("/spec", "/databases/templates/1", json!(null)),
+            ])
+            .collect();
         let cell = crate::testing::small()["spec"]["databases"]["templates"][0]["spec"]["pools"][0]["cell"]
             .to_string();
         create(

@@ -48,9 +48,11 @@ fn the_proposals_samples_are_admitted() {
             "{:#?}",
             report.warnings
         );
+        // The official image of PostgreSQL gets pgctld from the default image.
         assert!(
-            report.warnings[0].message.contains("pgctld")
-                && report.warnings[0].message.contains("pgBackRest")
+            report.warnings.iter().all(|warning| !warning.message.contains("pgctld")),
+            "{:#?}",
+            report.warnings
         );
     }
 }

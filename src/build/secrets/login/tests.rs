@@ -7,7 +7,7 @@ fn secrets(changes: &Value, password: Option<&str>) -> (Keys, Keys) {
     let cluster = serde_saphyr::from_str(include_str!("../../../../tests/samples/two-cells.yaml")).unwrap();
     let mut shard = json!(multigres_crds::resolve::shards(&cluster).next().unwrap());
     shard["metadata"]["namespace"] = json!("ns");
-    let short = json!({"cluster": "c", "database": "orders", "databaseRecord": {"host": "h.ns.svc"}});
+    let short = json!({"cluster": "c", "database": "orders", "connection": null, "databaseRecord": {"host": "h.ns.svc"}});
     json_patch::merge(&mut shard["spec"], &short);
     json_patch::merge(&mut shard["spec"], changes);
     let shard: MultiShard = from_value(shard).unwrap();
@@ -115,4 +115,12 @@ fn each_secret_has_only_its_own_metadata() {
         );
         assert_eq!(metadata["labels"]["multigres.com/cluster"], "apps");
     }
+}
+
+#[test]
+fn secrets_lead_to_the_gateway_until_the_instances_take_direct_clients() {
+    let (role, superuser) =
+        secrets(&json!({"connection": "Direct", "databaseRecord": {"awaitsDirect": true}}), None);
+    assert_eq!([&role["host"], &superuser["host"], &role["sslmode"]], ["h.ns.svc", "h.ns.svc", "prefer"]);
+    assert!(!role["uri_direct"].contains("sslmode"), "{role:?}");
 }

@@ -71,6 +71,7 @@ fn no_change_of_a_roles_connection_restarts_or_moves_anything_early() {
     let with = |connection: Option<&str>| {
         let roles = connection.map(|way| json!({"name": "app", "access": "owner", "connection": way}));
         let mut cluster = sample();
+        cluster["spec"]["databases"]["connection"] = json!("Gateway");
         cluster["spec"]["databases"]["templates"][0]["spec"]["roles"] = roles.into_iter().collect();
         from_value(cluster).unwrap()
     };

@@ -65,6 +65,7 @@ async fn a_cluster_starts_nothing_in_a_foreign_root() {
         }
         let mut cluster = cluster("shop");
         cluster["spec"]["globalTopoServer"] = json!({"rootPath": "/r", "external": {"address": "etcd:2379"}});
+        cluster["spec"]["databases"]["backupServer"] = json!(false);
         server.create("multigresclusters", cluster);
         let says = |(resource, name): &(&str, &str)| {
             let found = server.get(resource, "shop", name).unwrap_or_default();

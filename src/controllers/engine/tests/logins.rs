@@ -100,7 +100,7 @@ impl From<Primaries> for Topology {
 fn apply(server: &Server, groups: &[&str]) -> Vec<MultiShard> {
     let mut cluster: Value =
         serde_saphyr::from_str(include_str!("../../../../tests/samples/tablegroups-cluster.yaml")).unwrap();
-    cluster["spec"]["databases"]["defaultDatabase"] = "production_db".into();
+    cluster["spec"]["databases"]["ownersActAs"] = "Group".into();
     let database = &mut cluster["spec"]["databases"]["templates"][0]["spec"];
     database["roles"] = json!([{"name": ROLE, "access": "owner"}]);
     database["tableGroups"]

@@ -134,7 +134,8 @@ fn a_missing_schedule_of_full_backups_causes_a_warning() {
     create(
         "B06",
         &[
-            (vec![], &[&warned("\"full\" and 1 more")]),
+            (vec![], &[]),
+            (shared("schedules", json!([])), &[&warned("\"full\" and 1 more")]),
             (shared("schedules", hourly), &[&warned("\"full\" and 1 more")]),
             (nightly("0 2 * * *", None), &[]),
             ([nightly("0 2 * * *", None), vec![own]].concat(), &[&warned("\"short\"")]),
@@ -187,7 +188,10 @@ fn a_standalone_shard_without_a_schedule_causes_a_warning() {
         let report = judge::object(&shard, None, &Context::OFFLINE);
         report.warnings.iter().filter(|warning| warning.rule == Some("B06")).count()
     };
-    let shard = &children(MultiShard, &cluster())[0];
+    let shard = &edited(
+        children(MultiShard, &cluster()).remove(0),
+        &[edit("/spec/backup", "/schedules", json!(null))],
+    );
     assert_eq!(warnings(shard), 1);
     let daily = json!([{"name": "daily", "type": "full", "cron": "0 2 * * *"}]);
     assert_eq!(warnings(&edited(shard.clone(), &[edit("/spec/backup", "/schedules", daily)])), 0);

@@ -142,7 +142,7 @@ fn the_rules_of_clusters_apply_to_updates_of_children() {
     use ChildKind::*;
     let unit = || json!({"database": "b", "tableGroup": "default", "shard": "0-inf"});
     for (kind, edits, expected) in [
-        (TopoServer, spec("/replicas", json!(5)), &["Invalid spec.replicas"][..]),
+        (TopoServer, spec("/replicas", json!(5)), &[][..]),
         (
             TopoServer,
             spec("/dataVolumeClaimTemplate", volume("1Gi")),
@@ -171,11 +171,7 @@ fn the_rules_of_clusters_apply_to_updates_of_children() {
         (MultiCell, spec("/unit", unit()), &["Invalid spec.unit"]),
         (MultiOrch, spec("/unit", unit()), &["Invalid spec.unit"]),
         (TopoServer, spec("/cell", json!("a")), &["Invalid spec.cell"]),
-        (
-            MultiShard,
-            spec("/backup", json!({"s3": {"bucket": "backups", "region": "us-east-1"}})),
-            &["Forbidden spec.backup"],
-        ),
+        (MultiShard, spec("/backup", json!({"s3": {"bucket": "backups", "region": "us-east-1"}})), &[]),
         (
             MultiShard,
             spec("/pools/0/dataVolumeClaimTemplate/storageClassName", json!("fast")),
