@@ -740,7 +740,7 @@ spec:
                         type: string
                       server:
                         description: |-
-                          Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8. Default:
+                          Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Default:
                           false, or true if the PVC has no `accessModes`. A single instance mounts its volume itself.
                         nullable: true
                         type: boolean
@@ -787,8 +787,8 @@ spec:
                   ifExists:
                     description: |-
                       `Restore`: a database without volumes is restored from the backups and WAL in its backup location, if there are
-                      any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database. Both need
-                      `workloadRevision` 8. Default: `Refuse`, which requires an empty bucket prefix.
+                      any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database.
+                      Default: `Refuse`, which requires an empty bucket prefix.
                     enum:
                     - Refuse
                     - Restore
@@ -903,7 +903,7 @@ spec:
                         nullable: true
                         type: string
                       insecureSkipVerify:
-                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        description: "Accepts any certificate from `endpoint`. Default: false."
                         nullable: true
                         type: boolean
                       keyPrefix:
@@ -922,7 +922,7 @@ spec:
                     type: object
                   schedules:
                     description: |-
-                      Scheduled backups. A new cluster gets a full backup every night; an empty list means none. WAL is archived
+                      Scheduled backups. Default: a full backup every night. An empty list means none. WAL is archived
                       continuously, and removed only after full backups: without them, the archive grows until its storage is full.
                     items:
                       description: A schedule of backups.
@@ -1001,9 +1001,7 @@ spec:
                                   nullable: true
                                   type: boolean
                                 drainSeconds:
-                                  description: |-
-                                    Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
-                                    `workloadRevision` 6.
+                                  description: "Seconds for which a terminating gateway waits for its sessions to end. Default: 60."
                                   format: int32
                                   maximum: 3600.0
                                   minimum: 0.0
@@ -1074,7 +1072,7 @@ spec:
                                     reads:
                                       description: |-
                                         Adds a port on which standbys answer queries: 5433, or 5432 if `port` is 5433. Default in a
-                                        MultigresCluster: true from `workloadRevision` 4 on.
+                                        MultigresCluster: true.
                                       nullable: true
                                       type: boolean
                                     type:
@@ -1087,9 +1085,7 @@ spec:
                                       type: string
                                   type: object
                                 statementTimeout:
-                                  description: |-
-                                    Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
-                                    before `workloadRevision` 6.
+                                  description: "Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`."
                                   maxLength: 16
                                   minLength: 1
                                   nullable: true
@@ -1824,7 +1820,7 @@ spec:
                     type: boolean
                   startAt:
                     description: |-
-                      Starts the changes that wait for a window or a rehearsal, whenever the value changes. `kubectl multigres proceed`
+                      Starts the changes that wait for a window, a rehearsal or their turn, whenever the value changes. `kubectl multigres proceed`
                       sets it to the current time.
                     format: date-time
                     nullable: true
@@ -1862,7 +1858,7 @@ spec:
                   backupServer:
                     description: |-
                       Serves the default backup volume from a separate pod, so that `ReadWriteOnce` is enough. Otherwise, it needs
-                      `ReadWriteMany`. A new cluster gets true from `workloadRevision` 8 on. When absent: false.
+                      `ReadWriteMany`. Default: true.
                     type: boolean
                   backupStorageClassName:
                     description: |-
@@ -1874,7 +1870,7 @@ spec:
                   backupVolumeFollowsData:
                     description: |-
                       Grows the default backup volume as it fills, up to what the data volumes, their `growUpTo` and the retention
-                      need. A new cluster without `backupVolumeSize` gets true. When absent: false.
+                      need. Default: true, unless `backupVolumeSize` is set.
                     type: boolean
                   backupVolumeSize:
                     description: |-
@@ -1885,8 +1881,7 @@ spec:
                   connection:
                     description: |-
                       `Direct`: connection Secrets lead to PostgreSQL itself. `Gateway`: they lead to a gateway, which pools sessions,
-                      but can give wrong results; see docs/clients.md. A new cluster gets `Direct` from `workloadRevision` 7 on. When
-                      absent: `Gateway`.
+                      but can give wrong results; see docs/clients.md. Default: `Direct`.
                     enum:
                     - Direct
                     - Gateway
@@ -1918,7 +1913,8 @@ spec:
                       pgctld:
                         description: |-
                           Image whose pgctld and pgBackRest run in the PostgreSQL image. Ignored for a PostgreSQL image that comes from the
-                          same repository or is named `pgctld`, because it has its own. When absent, every PostgreSQL image must have them.
+                          same repository or is named `pgctld`, because it has its own. Default: the shared `postgres`
+                          image if its name contains `pgctld` or `multigres`, and otherwise the pgctld image of Multigres.
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -1956,7 +1952,7 @@ spec:
                   ownersActAs:
                     description: |-
                       `Themselves`: the sessions of a role with `access: owner` act as that role, as in any PostgreSQL. `Group`: they act as
-                      the group of all owners. A new cluster gets `Themselves` from `workloadRevision` 8 on. When absent: `Group`.
+                      the group of all owners. Default: `Themselves`.
                     enum:
                     - Themselves
                     - Group
@@ -1970,13 +1966,11 @@ spec:
                           type: string
                         description: |-
                           Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
-                          can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
+                          can do so. Otherwise, it restarts the instances one at a time.
                         maxProperties: 128
                         type: object
                       sizing:
-                        description: |-
-                          `Auto` derives parameters from memory, CPU and volumes; `None` keeps those of Multigres. A new cluster gets
-                          `Auto`. When absent: `None`.
+                        description: "`Auto` derives parameters from memory, CPU and volumes; `None` keeps those of Multigres. Default: `Auto`."
                         enum:
                         - Auto
                         - None
@@ -1987,7 +1981,7 @@ spec:
                     description: |-
                       Replaces an instance's volume if `pg_rewind` cannot repair it, and the local volumes of deleted or
                       out-of-service nodes. Instances and members of etcd get new volumes while the others have all data. Lost backups
-                      start anew on another PVC. The former one is kept. A new cluster gets true. When absent: false.
+                      start anew on another PVC. The former one is kept. Default: true.
                     type: boolean
                   templates:
                     description: One template per database.
@@ -2081,7 +2075,7 @@ spec:
                                       type: string
                                     server:
                                       description: |-
-                                        Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8. Default:
+                                        Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Default:
                                         false, or true if the PVC has no `accessModes`. A single instance mounts its volume itself.
                                       nullable: true
                                       type: boolean
@@ -2128,8 +2122,8 @@ spec:
                                 ifExists:
                                   description: |-
                                     `Restore`: a database without volumes is restored from the backups and WAL in its backup location, if there are
-                                    any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database. Both need
-                                    `workloadRevision` 8. Default: `Refuse`, which requires an empty bucket prefix.
+                                    any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database.
+                                    Default: `Refuse`, which requires an empty bucket prefix.
                                   enum:
                                   - Refuse
                                   - Restore
@@ -2244,7 +2238,7 @@ spec:
                                       nullable: true
                                       type: string
                                     insecureSkipVerify:
-                                      description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                                      description: "Accepts any certificate from `endpoint`. Default: false."
                                       nullable: true
                                       type: boolean
                                     keyPrefix:
@@ -2263,7 +2257,7 @@ spec:
                                   type: object
                                 schedules:
                                   description: |-
-                                    Scheduled backups. A new cluster gets a full backup every night; an empty list means none. WAL is archived
+                                    Scheduled backups. Default: a full backup every night. An empty list means none. WAL is archived
                                     continuously, and removed only after full backups: without them, the archive grows until its storage is full.
                                   items:
                                     description: A schedule of backups.
@@ -2645,7 +2639,7 @@ spec:
                                     reads:
                                       description: |-
                                         Adds a port on which standbys answer queries: 5433, or 5432 if `port` is 5433. Default in a
-                                        MultigresCluster: true from `workloadRevision` 4 on.
+                                        MultigresCluster: true.
                                       nullable: true
                                       type: boolean
                                     type:
@@ -2681,7 +2675,8 @@ spec:
                                 pgctld:
                                   description: |-
                                     Image whose pgctld and pgBackRest run in the PostgreSQL image. Ignored for a PostgreSQL image that comes from the
-                                    same repository or is named `pgctld`, because it has its own. When absent, every PostgreSQL image must have them.
+                                    same repository or is named `pgctld`, because it has its own. Default: the shared `postgres`
+                                    image if its name contains `pgctld` or `multigres`, and otherwise the pgctld image of Multigres.
                                   maxLength: 512
                                   minLength: 1
                                   nullable: true
@@ -2843,7 +2838,7 @@ spec:
                             pgHba:
                               description: |-
                                 Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-                                password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
+                                password is enough. A change applies to new sessions.
                               items:
                                 description: A rule of `pg_hba.conf`.
                                 properties:
@@ -4854,13 +4849,11 @@ spec:
                                     type: string
                                   description: |-
                                     Parameters by name, for example `work_mem: 16MB`, which override the sizing. A change is reloaded if PostgreSQL
-                                    can do so. Otherwise, and before `workloadRevision` 8, it restarts the instances one at a time.
+                                    can do so. Otherwise, it restarts the instances one at a time.
                                   maxProperties: 128
                                   type: object
                                 sizing:
-                                  description: |-
-                                    `Auto` derives parameters from memory, CPU and volumes; `None` keeps those of Multigres. A new cluster gets
-                                    `Auto`. When absent: `None`.
+                                  description: "`Auto` derives parameters from memory, CPU and volumes; `None` keeps those of Multigres. Default: `Auto`."
                                   enum:
                                   - Auto
                                   - None
@@ -4869,7 +4862,7 @@ spec:
                               type: object
                             primaryPreference:
                               description: |-
-                                The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the pool in
+                                The instances to which the primary returns after a failover. Default: the pool in
                                 `pools[].primary`.
                               nullable: true
                               properties:
@@ -5091,7 +5084,7 @@ spec:
                                           nullable: true
                                           type: string
                                         insecureSkipVerify:
-                                          description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                                          description: "Accepts any certificate from `endpoint`. Default: false."
                                           nullable: true
                                           type: boolean
                                         keyPrefix:
@@ -5255,8 +5248,8 @@ spec:
                               type: string
                             slotFailover:
                               description: |-
-                                Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17 and
-                                `workloadRevision` 8. A change restarts the instances. Default: false.
+                                Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17. A
+                                change restarts the instances. Default: false.
                               nullable: true
                               type: boolean
                             storage:
@@ -5991,7 +5984,7 @@ spec:
                                             type:
                                               description: |-
                                                 `replica`: its instances can become the primary. `readOnly`: they are read replicas, for which commits do not
-                                                wait. Before `workloadRevision` 6, they may still be elected.
+                                                wait.
                                               enum:
                                               - replica
                                               - readOnly
@@ -6836,8 +6829,8 @@ spec:
                   enabled:
                     description: |-
                       If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                      own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                      When absent: false.
+                      own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                      MultigresCluster, and false in a child.
                     nullable: true
                     type: boolean
                 type: object
@@ -7526,8 +7519,8 @@ spec:
                         type: object
                       replicas:
                         description: |-
-                          Number of pods in each cell. Default: 1, or 2 in a cluster with one cell. From `workloadRevision` 9, it is always 1
-                          with `databases.onlyNeededComponents`.
+                          Number of pods in each cell. Default: 1, or 2 in a cluster with one cell. It is always 1 with
+                          `databases.onlyNeededComponents`.
                         format: int32
                         maximum: 3.0
                         minimum: 0.0
@@ -7621,9 +7614,7 @@ spec:
                     type: boolean
                 type: object
               workloadRevision:
-                description: |-
-                  Revision of the pod templates. New clusters get the newest one, and others keep theirs (1 if absent). A
-                  higher revision replaces the pods that it changes; see docs/revisions.md.
+                description: Has no effect. All clusters have the same pod templates.
                 format: int32
                 minimum: 1.0
                 nullable: true
@@ -7673,7 +7664,7 @@ spec:
                 description: Each cell, by name.
                 type: object
               changes:
-                description: The changes that wait. Absent without `windows` or `rehearse` in `spec.changes`.
+                description: The changes that wait. Absent without `spec.changes`, unless an upgrade waits.
                 nullable: true
                 properties:
                   nextWindow:
@@ -7984,6 +7975,11 @@ spec:
                   type: object
                 description: Each database, by name.
                 type: object
+              format:
+                description: Format in which the operator stores the cluster.
+                format: int32
+                nullable: true
+                type: integer
               globalTopoServer:
                 description: The global topology.
                 nullable: true
@@ -8059,6 +8055,31 @@ spec:
                     - Unknown
                     nullable: true
                     type: string
+                type: object
+              upgrade:
+                description: The rollout that follows an upgrade of the operator. Absent once it has ended.
+                nullable: true
+                properties:
+                  approved:
+                    description: True once the annotation `multigres.com/approve` has had the id of the upgrade.
+                    type: boolean
+                  message:
+                    description: The cause of the wait, and the step that ends it.
+                    type: string
+                  phase:
+                    description: |-
+                      `Blocked` until a person takes the step in `message`, and then `AwaitingApproval`, `AwaitingWindow`, `AwaitingTurn`,
+                      `RollingOut` and `BackingUp`.
+                    enum:
+                    - Blocked
+                    - AwaitingApproval
+                    - AwaitingWindow
+                    - AwaitingTurn
+                    - RollingOut
+                    - BackingUp
+                    type: string
+                required:
+                - phase
                 type: object
             type: object
         required:
@@ -9140,8 +9161,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -9309,7 +9330,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true
@@ -10251,8 +10272,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -10420,7 +10441,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true
@@ -11383,8 +11404,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -11552,7 +11573,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true
@@ -11847,9 +11868,7 @@ spec:
                     nullable: true
                     type: boolean
                   drainSeconds:
-                    description: |-
-                      Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
-                      `workloadRevision` 6.
+                    description: "Seconds for which a terminating gateway waits for its sessions to end. Default: 60."
                     format: int32
                     maximum: 3600.0
                     minimum: 0.0
@@ -11916,7 +11935,7 @@ spec:
                       reads:
                         description: |-
                           Adds a port on which standbys answer queries: 5433, or 5432 if `port` is 5433. Default in a
-                          MultigresCluster: true from `workloadRevision` 4 on.
+                          MultigresCluster: true.
                         nullable: true
                         type: boolean
                       type:
@@ -11929,9 +11948,7 @@ spec:
                         type: string
                     type: object
                   statementTimeout:
-                    description: |-
-                      Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
-                      before `workloadRevision` 6.
+                    description: "Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`."
                     maxLength: 16
                     minLength: 1
                     nullable: true
@@ -12637,8 +12654,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -12806,7 +12823,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true
@@ -13183,7 +13200,7 @@ spec:
                         type: string
                       server:
                         description: |-
-                          Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8. Default:
+                          Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Default:
                           false, or true if the PVC has no `accessModes`. A single instance mounts its volume itself.
                         nullable: true
                         type: boolean
@@ -13230,8 +13247,8 @@ spec:
                   ifExists:
                     description: |-
                       `Restore`: a database without volumes is restored from the backups and WAL in its backup location, if there are
-                      any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database. Both need
-                      `workloadRevision` 8. Default: `Refuse`, which requires an empty bucket prefix.
+                      any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database.
+                      Default: `Refuse`, which requires an empty bucket prefix.
                     enum:
                     - Refuse
                     - Restore
@@ -13346,7 +13363,7 @@ spec:
                         nullable: true
                         type: string
                       insecureSkipVerify:
-                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        description: "Accepts any certificate from `endpoint`. Default: false."
                         nullable: true
                         type: boolean
                       keyPrefix:
@@ -13365,7 +13382,7 @@ spec:
                     type: object
                   schedules:
                     description: |-
-                      Scheduled backups. A new cluster gets a full backup every night; an empty list means none. WAL is archived
+                      Scheduled backups. Default: a full backup every night. An empty list means none. WAL is archived
                       continuously, and removed only after full backups: without them, the archive grows until its storage is full.
                     items:
                       description: A schedule of backups.
@@ -13456,6 +13473,9 @@ spec:
                   shards of a database in one topology root, only one has it.
                 nullable: true
                 properties:
+                  awaitsDirect:
+                    description: True while an upgrade restarts the instances for direct clients. The connection Secrets still lead to the gateway.
+                    type: boolean
                   cells:
                     description: The cells of the database.
                     items:
@@ -14127,7 +14147,7 @@ spec:
               pgHba:
                 description: |-
                   Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-                  password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
+                  password is enough. A change applies to new sessions.
                 items:
                   description: A rule of `pg_hba.conf`.
                   properties:
@@ -14303,8 +14323,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -14472,7 +14492,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true
@@ -15156,7 +15176,7 @@ spec:
                     type:
                       description: |-
                         `replica`: its instances can become the primary. `readOnly`: they are read replicas, for which commits do not
-                        wait. Before `workloadRevision` 6, they may still be elected.
+                        wait.
                       enum:
                       - replica
                       - readOnly
@@ -15205,7 +15225,7 @@ spec:
                 type: object
               primaryPreference:
                 description: |-
-                  The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the pool in
+                  The instances to which the primary returns after a failover. Default: the pool in
                   `pools[].primary`.
                 nullable: true
                 properties:
@@ -15399,7 +15419,7 @@ spec:
                             nullable: true
                             type: string
                           insecureSkipVerify:
-                            description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                            description: "Accepts any certificate from `endpoint`. Default: false."
                             nullable: true
                             type: boolean
                           keyPrefix:
@@ -16050,7 +16070,7 @@ spec:
                         nullable: true
                         type: string
                       insecureSkipVerify:
-                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        description: "Accepts any certificate from `endpoint`. Default: false."
                         nullable: true
                         type: boolean
                       keyPrefix:
@@ -16185,6 +16205,12 @@ rules:
   verbs:
   - list
   - watch
+- apiGroups:
+  - multigres.com
+  resources:
+  - multigresclusters
+  verbs:
+  - patch
 - apiGroups:
   - multigres.com
   resources:

@@ -112,9 +112,7 @@ spec:
                     nullable: true
                     type: boolean
                   drainSeconds:
-                    description: |-
-                      Seconds for which a terminating gateway waits for its sessions to end. Default: 60, and 0 before
-                      `workloadRevision` 6.
+                    description: "Seconds for which a terminating gateway waits for its sessions to end. Default: 60."
                     format: int32
                     maximum: 3600.0
                     minimum: 0.0
@@ -181,7 +179,7 @@ spec:
                       reads:
                         description: |-
                           Adds a port on which standbys answer queries: 5433, or 5432 if `port` is 5433. Default in a
-                          MultigresCluster: true from `workloadRevision` 4 on.
+                          MultigresCluster: true.
                         nullable: true
                         type: boolean
                       type:
@@ -194,9 +192,7 @@ spec:
                         type: string
                     type: object
                   statementTimeout:
-                    description: |-
-                      Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`, and `30s`
-                      before `workloadRevision` 6.
+                    description: "Time after which a statement is canceled, such as `30s` or `1h30m`. `0s` is no limit. Default: `0s`."
                     maxLength: 16
                     minLength: 1
                     nullable: true
@@ -902,8 +898,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -1071,7 +1067,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true

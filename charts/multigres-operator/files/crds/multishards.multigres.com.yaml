@@ -130,7 +130,7 @@ spec:
                         type: string
                       server:
                         description: |-
-                          Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Needs `workloadRevision` 8. Default:
+                          Serves the volume from a separate pod, so that `ReadWriteOnce` is enough. Default:
                           false, or true if the PVC has no `accessModes`. A single instance mounts its volume itself.
                         nullable: true
                         type: boolean
@@ -177,8 +177,8 @@ spec:
                   ifExists:
                     description: |-
                       `Restore`: a database without volumes is restored from the backups and WAL in its backup location, if there are
-                      any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database. Both need
-                      `workloadRevision` 8. Default: `Refuse`, which requires an empty bucket prefix.
+                      any. Outdated volumes replay the archive. `Require` does the same, but never starts an empty database.
+                      Default: `Refuse`, which requires an empty bucket prefix.
                     enum:
                     - Refuse
                     - Restore
@@ -293,7 +293,7 @@ spec:
                         nullable: true
                         type: string
                       insecureSkipVerify:
-                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        description: "Accepts any certificate from `endpoint`. Default: false."
                         nullable: true
                         type: boolean
                       keyPrefix:
@@ -312,7 +312,7 @@ spec:
                     type: object
                   schedules:
                     description: |-
-                      Scheduled backups. A new cluster gets a full backup every night; an empty list means none. WAL is archived
+                      Scheduled backups. Default: a full backup every night. An empty list means none. WAL is archived
                       continuously, and removed only after full backups: without them, the archive grows until its storage is full.
                     items:
                       description: A schedule of backups.
@@ -403,6 +403,9 @@ spec:
                   shards of a database in one topology root, only one has it.
                 nullable: true
                 properties:
+                  awaitsDirect:
+                    description: True while an upgrade restarts the instances for direct clients. The connection Secrets still lead to the gateway.
+                    type: boolean
                   cells:
                     description: The cells of the database.
                     items:
@@ -1074,7 +1077,7 @@ spec:
               pgHba:
                 description: |-
                   Rules of `pg_hba.conf` for all roles but `postgres` and the operator's own. The first match decides; without one, a
-                  password is enough. A change applies to new sessions. Before `workloadRevision` 8, it restarts the instances.
+                  password is enough. A change applies to new sessions.
                 items:
                   description: A rule of `pg_hba.conf`.
                   properties:
@@ -1250,8 +1253,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -1419,7 +1422,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true
@@ -2103,7 +2106,7 @@ spec:
                     type:
                       description: |-
                         `replica`: its instances can become the primary. `readOnly`: they are read replicas, for which commits do not
-                        wait. Before `workloadRevision` 6, they may still be elected.
+                        wait.
                       enum:
                       - replica
                       - readOnly
@@ -2152,7 +2155,7 @@ spec:
                 type: object
               primaryPreference:
                 description: |-
-                  The instances to which the primary returns after a failover. Default from `workloadRevision` 6 on: the pool in
+                  The instances to which the primary returns after a failover. Default: the pool in
                   `pools[].primary`.
                 nullable: true
                 properties:
@@ -2346,7 +2349,7 @@ spec:
                             nullable: true
                             type: string
                           insecureSkipVerify:
-                            description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                            description: "Accepts any certificate from `endpoint`. Default: false."
                             nullable: true
                             type: boolean
                           keyPrefix:
@@ -2997,7 +3000,7 @@ spec:
                         nullable: true
                         type: string
                       insecureSkipVerify:
-                        description: "Accepts any certificate from `endpoint`. Default: false. Before `workloadRevision` 6, instances always do."
+                        description: "Accepts any certificate from `endpoint`. Default: false."
                         nullable: true
                         type: boolean
                       keyPrefix:

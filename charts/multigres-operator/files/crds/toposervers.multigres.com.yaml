@@ -796,8 +796,8 @@ spec:
                       enabled:
                         description: |-
                           If true, the operator creates a `NetworkPolicy` for each child: all pods accept the operator and the cluster's
-                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. A new cluster gets true.
-                          When absent: false.
+                          own pods. Gateways, and instances with `directAccess`, also accept PostgreSQL clients. Default: true in a
+                          MultigresCluster, and false in a child.
                         nullable: true
                         type: boolean
                     type: object
@@ -965,7 +965,7 @@ spec:
                     nullable: true
                     type: string
                   workloadRevision:
-                    description: "Revision of the pod templates. Default: 1."
+                    description: Format in which the operator has written the child. It has no effect in a child that you manage.
                     format: int32
                     minimum: 1.0
                     nullable: true
