@@ -1947,7 +1947,7 @@ spec:
                     description: |-
                       Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
                       The Services of gateways have the type `ClusterIP`. A new cluster gets true if it has no `cells.templates`, or a
-                      database with `cells`. When absent: false.
+                      database with `cells`. Default otherwise: false.
                     type: boolean
                   ownersActAs:
                     description: |-
