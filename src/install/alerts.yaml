@@ -82,13 +82,13 @@
   severity: warning
   expr: |-
     max by (namespace, cluster) (
-      multigres_operator_cluster_condition{type="ChangesWaiting", reason=~"UpgradeBlocked|AwaitingApproval|AwaitingTurn"})
-  for: 6h
-  summary: Cluster "NAMESPACE/CLUSTER" has waited for hours for the pods of the new operator
+      multigres_operator_cluster_condition{type="ChangesWaiting", reason=~"UpgradeBlocked|AwaitingApproval"})
+  for: 1h
+  summary: Cluster "NAMESPACE/CLUSTER" needs a person before it gets the pods of the new operator
   command: kubectl multigres status --namespace NAMESPACE CLUSTER
   action: |-
-    Take the step that the condition `ChangesWaiting` names. If it names another cluster, find out why the rollout of that
-    one does not end.
+    Take the step that the condition `ChangesWaiting` names, or add the annotation that approves the
+    [upgrade](changes.md#upgrades-of-the-operator).
   risk: |-
     The pods lack the fixes of the new version, and other changes of the cluster wait too. Failovers, drains and backups work.
 

@@ -39,6 +39,10 @@ const DRILL_FAILED: &str =
 const CERTIFICATE_EXPIRING: &str = r#"namespace="shop",cluster="prod",type="CertificateExpiring",status="True",reason="CertificateExpiring""#;
 const SHARED_NODE: &str =
     r#"namespace="shop",cluster="prod",type="DependsOnOneNode",status="True",reason="SharedNode""#;
+const BLOCKED: &str =
+    r#"namespace="shop",cluster="prod",type="ChangesWaiting",status="True",reason="UpgradeBlocked""#;
+const AWAITS_WINDOW: &str =
+    r#"namespace="shop",cluster="prod",type="ChangesWaiting",status="True",reason="AwaitingWindow""#;
 const NOT_STALLED: &str =
     r#"namespace="shop",cluster="prod",type="Stalled",status="False",reason="Reconciled""#;
 const RESTORING: &str =
@@ -166,6 +170,8 @@ const CASES: [(&str, &[Series], Option<&str>); 41] = [
         &[("cluster_condition", SHARED_NODE, "_x100 1x140")],
         Some("MultigresDependsOnOneNode"),
     ),
+    ("a change that waits for its window", &[("cluster_condition", AWAITS_WINDOW, "1x240")], None),
+    ("an upgrade that needs a person", &[("cluster_condition", BLOCKED, "1x240")], Some("MultigresUpgradeWaiting")),
     ("a short bulk load", &[("replay_lag_bytes", SHARD, "0x100 900000000x6 0x133")], None),
     ("a slow replay", &[("replay_lag_bytes", SHARD, "0x100 0+9000000x139")], Some("MultigresStandbyBehind")),
     ("a stopped replay", &[("replay_lag_seconds", SHARD, "0x100 0+30x139")], Some("MultigresStandbyBehind")),

@@ -40,6 +40,7 @@ async fn age(namespace: &Namespace<'_>, changes: Value) {
     each(namespace, children, &json!({"spec": {"pods": {"workloadRevision": 5}}}), &[]).await;
     let earlier = json!({"spec": {"template": {"metadata": {"annotations": {"release": "earlier"}}}}});
     each(namespace, WORKLOADS, &earlier, &[]).await;
+    namespace.must(&["delete", "pods", "--all", "--now"]).await;
 }
 
 /// The uid and the pod template of each workload.

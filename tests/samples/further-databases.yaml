@@ -3,7 +3,6 @@ apiVersion: multigres.com/v1alpha1
 kind: MultigresCluster
 metadata: {name: apps, namespace: multigres}
 spec:
-  workloadRevision: 7
   observability: {objectLabels: {example.com/cost-center: "4711"}}
   globalTopoServer: {rootPath: /multigres/apps}
   cells:

@@ -3,7 +3,6 @@ apiVersion: multigres.com/v1alpha1
 kind: MultigresCluster
 metadata: {name: short, namespace: multigres}
 spec:
-  workloadRevision: 8
   networkPolicy: {enabled: true}
   backup:
     ifExists: Restore

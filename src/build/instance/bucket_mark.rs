@@ -185,12 +185,10 @@ esac"#;
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let scripts = |shard: &MultiShard| {
-            let built = shard.build(&Environment::default());
-            let mut manifests = built.clone();
+            let mut manifests = shard.build(&Environment::default());
             add_script(shard, &Owner::new("ns", "c", "1"), &mut manifests);
-            manifests.iter().filter(|manifest| !built.contains(manifest)).count()
+            manifests.iter().filter(|manifest| manifest.body["data"][FILE].is_string()).count()
         };
-        shard.spec.backup.filesystem.as_mut().unwrap().server = Some(false);
         assert_eq!(scripts(&shard), 0);
         shard.spec.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();
         assert_eq!(scripts(&shard), 1);

@@ -85,14 +85,14 @@ fn the_settings_of_a_bucket_equal_those_of_poolers() {
     let escaped = bucket(json!({"keyPrefix": "a$b"}));
     assert!(escaped.to_string().contains(r#""value":"/a$$b/"#), "{escaped}");
     let own = bucket(json!({"endpoint": "https://s3:7070", "credentialsSecretRef": {"name": "keys"}}));
-    assert!(!own.to_string().contains("VERIFY_TLS"), "{own}");
+    assert!(has(&own, "PGBACKREST_REPO1_STORAGE_VERIFY_TLS", "y"), "{own}");
     let unverified = bucket(json!({"endpoint": "https://s3:7070", "insecureSkipVerify": true}));
     assert!(has(&unverified, "PGBACKREST_REPO1_STORAGE_VERIFY_TLS", "n"), "{unverified}");
     assert!(has(&own, "PGBACKREST_REPO1_S3_URI_STYLE", "path"), "{own}");
     assert!(own.to_string().contains(r#""secretKeyRef":{"key":"AWS_ACCESS_KEY_ID","name":"keys"}"#), "{own}");
     let trusted = bucket(json!({"endpoint": "https://s3:7070", "caSecretRef": {"name": "ca"}}));
     assert!(has(&trusted, "PGBACKREST_REPO1_STORAGE_CA_FILE", "/var/run/secrets/repository/ca.crt"));
-    assert!(!trusted.to_string().contains("VERIFY_TLS"), "{trusted}");
+    assert!(has(&trusted, "PGBACKREST_REPO1_STORAGE_VERIFY_TLS", "y"), "{trusted}");
 }
 
 /// The Job's containers have other names than those of the pool.

@@ -316,7 +316,7 @@ mod tests {
             |shard| shard.status.get_or_insert_default().primary = Some("one-that-leaves".to_owned()),
         ];
         let (mut shard, record) = (shard(), DatabaseRecord::default());
-        shard.spec.connection = Some(multigres_crds::v1alpha1::Connection::Gateway);
+        (shard.spec.connection, shard.spec.direct_access) = (None, None);
         for (index, change) in changes.into_iter().enumerate() {
             let before = digest(&shard, &record, &[], &[], "", None);
             change(&mut shard);

@@ -303,7 +303,7 @@ mod tests {
                 (
                     with(&json!({"maintenance_work_mem": "1GB"}), "1Gi"),
                     &[
-                        "\"short/default\": PostgreSQL may need 3402MB, but its memory limit is 1Gi: lower maintenance_work_mem",
+                        "\"short/default\": PostgreSQL may need 3404MB, but its memory limit is 1Gi: lower maintenance_work_mem",
                     ],
                 ),
                 (

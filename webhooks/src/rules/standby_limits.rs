@@ -112,7 +112,7 @@ mod tests {
                 // Automatic sizing sets 200.
                 (own(connections("300")), own(json!(null)), &[&refused]),
                 (own(connections("50")), own(json!(null)), &[]),
-                (own(connections("70")), shared(connections("60")), &[]),
+                ([shared(none()), own(connections("70"))].concat(), shared(connections("60")), &[]),
                 (
                     shared(connections("200")),
                     shared(connections("100")),
