@@ -83,7 +83,7 @@ const HEALTHY: [Series; 30] = [
 ];
 
 /// Cases: the time series that differ from those of a healthy cluster, and the expected alert.
-const CASES: [(&str, &[Series], Option<&str>); 41] = [
+const CASES: [(&str, &[Series], Option<&str>); 43] = [
     ("a healthy cluster", &[], None),
     (
         "a rollout",
@@ -171,7 +171,11 @@ const CASES: [(&str, &[Series], Option<&str>); 41] = [
         Some("MultigresDependsOnOneNode"),
     ),
     ("a change that waits for its window", &[("cluster_condition", AWAITS_WINDOW, "1x240")], None),
-    ("an upgrade that needs a person", &[("cluster_condition", BLOCKED, "1x240")], Some("MultigresUpgradeWaiting")),
+    (
+        "an upgrade that needs a person",
+        &[("cluster_condition", BLOCKED, "1x240")],
+        Some("MultigresUpgradeWaiting"),
+    ),
     ("a short bulk load", &[("replay_lag_bytes", SHARD, "0x100 900000000x6 0x133")], None),
     ("a slow replay", &[("replay_lag_bytes", SHARD, "0x100 0+9000000x139")], Some("MultigresStandbyBehind")),
     ("a stopped replay", &[("replay_lag_seconds", SHARD, "0x100 0+30x139")], Some("MultigresStandbyBehind")),

@@ -62,7 +62,7 @@ status:
       shards:
       - tableGroup: default
         keyRange: 0-inf
-        host: small-multigateway-a.multigres.svc
+        host: small-app-default-0-inf-primary.multigres.svc
         port: 5432
         secret: small-app-connection
   admin:
@@ -85,3 +85,4 @@ status:
     waiting:
     - "app/0-inf: 3 pods restart one at a time, primary last"
     nextWindow: "2026-01-04T02:00:00Z"
+  format: 10

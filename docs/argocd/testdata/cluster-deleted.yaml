@@ -57,7 +57,7 @@ status:
       shards:
       - tableGroup: default
         keyRange: 0-inf
-        host: small-multigateway-a.multigres.svc
+        host: small-app-default-0-inf-primary.multigres.svc
         port: 5432
         secret: small-app-connection
   admin:
@@ -76,3 +76,4 @@ status:
     name: small-app-default-0-inf
   - kind: TopoServer
     name: small-etcd
+  format: 10

@@ -62,7 +62,7 @@ status:
       shards:
       - tableGroup: default
         keyRange: 0-inf
-        host: small-multigateway-a.multigres.svc
+        host: small-app-default-0-inf-primary.multigres.svc
         port: 5432
         secret: small-app-connection
   admin:
@@ -81,3 +81,4 @@ status:
     name: small-app-default-0-inf
   - kind: TopoServer
     name: small-etcd
+  format: 10

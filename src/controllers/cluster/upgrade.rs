@@ -21,6 +21,7 @@ use self::phase::Obstacle;
 use super::{Context, window};
 use crate::controllers::child::tenant::InCluster;
 use crate::controllers::child::{topology, upgrade};
+use crate::controllers::runtime::stores;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
@@ -121,9 +122,9 @@ async fn obstacle(
         if let Some(step) = migration::step_for_backups(&shard.spec, &wanted.spec, nodes.len()) {
             return Obstacle::Step(step);
         }
-        let Some(query) = migration::privileged_roles(&shard.spec).filter(|_| shard.is_initialized()) else {
-            continue;
-        };
+        // The running children have no status.
+        let has_data = stores::find(&cx.stores.shards, Some(shard)).is_some_and(|it| it.is_initialized());
+        let Some(query) = migration::privileged_roles(&shard.spec).filter(|_| has_data) else { continue };
         match topology::execute(shard, cx, query.to_owned())
             .await
             .map(|roles| roles.filter(|it| !it.is_empty()))
@@ -157,8 +158,7 @@ fn keep_gateway_in_secrets(running: &Children, wanted: &mut Children) {
 
 /// A shard with data that lacks the backup with which the upgrade ends.
 fn lacks_backup(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
-    let shards = cx.stores.controlled_children(cluster).shards;
-    shards
+    stores::controlled(&cx.stores.shards, cluster)
         .iter()
         .find(|shard| shard.is_initialized() && !upgrade::has_backup(shard, cx))
         .map(ResourceExt::name_any)

@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::ListParams;
-use multigres_crds::migration::FORMAT;
+use multigres_crds::migration::{FORMAT, privileged_roles};
 use multigres_crds::v1alpha1::{MultigresBackup, MultigresBackupStatus, UpgradePhase};
 use multigres_operator::build::{self, Environment};
 use serde_json::{Value, json};
@@ -116,6 +116,7 @@ pub async fn a_closed_window_restarts_nothing(bench: &mut Bench) -> anyhow::Resu
     cluster.until("the pause blocks the upgrade", |seen| phase(seen) == Some(UpgradePhase::Blocked)).await?;
     let window = "  changes: {windows: [{cron: \"0 0 29 2 *\", duration: 1m}]}\n";
     cluster.change(&[("  paused: true\n", window)]).await?;
+    a_privileged_role_blocks(&cluster).await?;
     let waits = |seen: &Seen| phase(seen) == Some(UpgradePhase::AwaitingWindow) && seen.is_settled();
     let seen = cluster.until("the upgrade waits for its window", waits).await?;
     report.note(&format!("{:?}", seen.cluster.status.and_then(|status| status.changes)));
@@ -153,6 +154,22 @@ pub async fn a_closed_window_restarts_nothing(bench: &mut Bench) -> anyhow::Resu
     has_ended(&cluster).await?;
     episode.end(&cluster).await?;
     has_todays_pods(&cluster).await
+}
+
+/// A role that would become a superuser in today's pods is named, until it has lost its user mapping.
+async fn a_privileged_role_blocks(cluster: &Cluster) -> anyhow::Result<()> {
+    if cluster.see().await?.shard().is_none_or(|shard| privileged_roles(&shard.spec).is_none()) {
+        return Ok(());
+    }
+    let mapping = "create role reporter; create foreign data wrapper w; create server s foreign data wrapper w; \
+                   create user mapping for reporter server s options (password_required 'false')";
+    cluster.local_sql(&primary(cluster).await?, mapping).await?;
+    let names_it = |seen: &Seen| {
+        let upgrade = seen.cluster.status.as_ref().and_then(|status| status.upgrade.as_ref());
+        upgrade.is_some_and(|it| it.phase == UpgradePhase::Blocked && it.message.contains(": reporter."))
+    };
+    cluster.until("the role blocks the upgrade", names_it).await?;
+    cluster.local_sql(&primary(cluster).await?, "drop user mapping for reporter server s").await.map(drop)
 }
 
 /// The release's manifest opens the volumes that the release has retained.

@@ -18,7 +18,8 @@ fn secrets(changes: &Value, password: Option<&str>) -> (Keys, Keys) {
 
 #[test]
 fn connection_secrets_contain_valid_connection_strings() {
-    let (role, superuser) = secrets(&json!({"databaseRecord": {"tls": true, "readsPort": null}}), Some(r"p@s:s\w/"));
+    let (role, superuser) =
+        secrets(&json!({"databaseRecord": {"tls": true, "readsPort": null}}), Some(r"p@s:s\w/"));
     for (key, expected) in [
         ("uri", "postgresql://app:p%40s%3As%5Cw%2F@h.ns.svc:5432/orders?sslmode=require"),
         (
