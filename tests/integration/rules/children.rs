@@ -196,6 +196,7 @@ type Warned = (&'static str, (&'static str, &'static str), fn(&mut Value), &'sta
 
 /// Warnings about new children.
 pub const WARNED: &[Warned] = &[
+    ("W05", SHARD, |c| c["spec"]["tableGroup"] = json!("orders"), "pods stay unready", |_| {}),
     (
         "W17",
         ADMIN,
