@@ -214,7 +214,7 @@ fn ca_secret(s3: &S3Backup) -> Option<&str> {
     s3.ca_secret_ref.as_ref().filter(|_| is_used).map(|secret| secret.name.as_str())
 }
 
-/// How a pod verifies an endpoint.
+/// The way in which a pod verifies an endpoint.
 fn tls_settings(s3: &S3Backup) -> Vec<EnvVar> {
     let file = ca_secret(s3).map(|_| option("STORAGE_CA_FILE", &format!("{CA_PATH}/{CA_FILE}")));
     let verifies = if s3.insecure_skip_verify == Some(true) { "n" } else { "y" };
