@@ -2,11 +2,14 @@
 
 use serde_json::Value;
 
-use crate::build::renewed;
+use crate::build::{compare, first_copy, renewed};
 
 /// The fields that stay. Claims still grow, but their StatefulSet is not created again, because it would lose its template.
 const KEPT: [&str; 3] = ["/spec/template", "/spec/volumeClaimTemplates", "/data"];
 const ANNOTATIONS: &str = "/spec/template/metadata/annotations";
+
+/// Scripts that begin with facts about the shard, up to their first comment. Outdated facts would let them discard data.
+const WITH_FACTS: [&str; 2] = [first_copy::FILE, compare::FILE];
 
 /// Returns the desired object with what the pods of the existing one run with. Only the restarts that cannot wait for the
 /// upgrade get through, such as the one for a renewed certificate.
@@ -22,7 +25,16 @@ pub fn keep_pods(desired: &Value, live: &Value) -> Value {
             kept["spec"]["template"]["metadata"]["annotations"][name] = value.clone();
         }
     }
+    for key in WITH_FACTS {
+        if let Some(((facts, _), (_, code))) = split(desired, key).zip(split(live, key)) {
+            kept["data"][key] = format!("{facts}\n#{code}").into();
+        }
+    }
     kept
+}
+
+fn split<'o>(config_map: &'o Value, key: &str) -> Option<(&'o str, &'o str)> {
+    config_map["data"][key].as_str()?.split_once("\n#")
 }
 
 #[cfg(test)]
@@ -43,5 +55,19 @@ mod tests {
         assert_eq!(keep_pods(&desired, &live), expected);
         let files = json!({"data": {"a": "old"}});
         assert_eq!(keep_pods(&json!({"data": {"a": "new", "b": "new"}}), &files), files);
+    }
+
+    #[test]
+    fn the_scripts_of_a_held_shard_get_the_present_facts() {
+        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
+        let shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
+        let scripts = [first_copy::file(&shard, None), compare::file(&shard, "ns", &Default::default())];
+        for (key, script) in scripts {
+            let live = json!({"data": {key: "OTHERS_SERVE=yes\n# Old.\nrun\n# More.\n"}});
+            let kept = keep_pods(&json!({"data": {key: script}}), &live);
+            let facts = kept["data"][key].as_str().unwrap().strip_suffix("# Old.\nrun\n# More.\n").unwrap();
+            assert!(script.strip_prefix(facts).unwrap().starts_with('#'), "{key}");
+            assert!(facts.starts_with("ADVICE=") || facts.contains("\nREQUEST="), "{facts}");
+        }
     }
 }

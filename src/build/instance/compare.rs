@@ -11,7 +11,7 @@ use super::pooler::pooler_host;
 use crate::build::{Environment, Manifest, restore};
 
 /// Key of the script in the ConfigMap, where `copy_data.sh` looks for it.
-const FILE: &str = "compare.sh";
+pub const FILE: &str = "compare.sh";
 const SCRIPT: &str = include_str!("../../pod/live/compare.sh");
 
 /// The script and its key.

@@ -16,7 +16,7 @@ use crate::build::{Manifest, volume};
 /// Name of the init container.
 const NAME: &str = "copy-data";
 /// Key of the script in the ConfigMap.
-const FILE: &str = "copy_data.sh";
+pub const FILE: &str = "copy_data.sh";
 const SCRIPT: &str = concat!(
     include_str!("../../pod/live/bucket_keys.sh"),
     include_str!("../../pod/live/progress.sh"),

@@ -9,7 +9,7 @@ use std::collections::{HashMap, HashSet};
 
 use multigres_crds::kind::{ChildKind, Kind};
 use multigres_crds::resolve::{self, Children, each_child};
-use multigres_crds::v1alpha1::MultiShardSpec;
+use multigres_crds::v1alpha1::{MultiShardSpec, UpgradeStatus};
 use multigres_crds::with_child_type;
 use serde_json::{Value, from_value, to_value};
 
@@ -31,12 +31,14 @@ const TOLD: usize = 5;
 
 rule!(
     /// A cluster adopts an existing child only if the child is its own and no immutable field would have to change.
-    /// The same holds for a database or a pool that returns while its removal waits.
+    /// The same holds for a database or a pool that returns while its removal waits. No section is released while an
+    /// upgrade of the operator waits, because its pods would restart at once.
     U10 = cluster: adoptions
 );
 
 fn adoptions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     returns::check(cx, report);
+    releases(cx, report);
     let found = existing(cx);
     if found.is_empty() {
         return;
@@ -49,6 +51,27 @@ fn adoptions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             CurrentOwner::Nobody => adoption.compare(report),
             CurrentOwner::Itself => {}
             CurrentOwner::Other(other) => adoption.refuse(&other, report),
+        }
+    }
+}
+
+fn releases(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let Some(old) = &cx.old else { return };
+    if !old
+        .cluster
+        .status
+        .as_ref()
+        .and_then(|status| status.upgrade.as_ref())
+        .is_some_and(UpgradeStatus::waits)
+    {
+        return;
+    }
+    for kind in ChildKind::ALL {
+        if resolve::section_is_managed(old.spec(), kind) && !resolve::section_is_managed(cx.new.spec(), kind)
+        {
+            let path = FieldPath::default().fields(&format!("spec.{}.managed", kind.section()));
+            let message = "the released pods would restart at once; let the upgrade begin first, as status.upgrade describes";
+            report.error(path, Reason::Forbidden, false, message);
         }
     }
 }
@@ -342,6 +365,11 @@ mod tests {
             let unmanaged = edited(small(), &[section]);
             assert_eq!(found("U10", &small(), Some(&unmanaged), &there), expected, "{:?}", there.2);
             assert!(found("U10", &unmanaged, Some(&small()), &there).is_empty(), "{:?}", there.2);
+            let at =
+                |phase: &str| edited(small(), &[edit("", "/status", json!({"upgrade": {"phase": phase}}))]);
+            let refusal = format!("Forbidden spec.{}.managed", there.0.section());
+            assert_eq!(found("U10", &unmanaged, Some(&at("AwaitingWindow")), &there), [refusal]);
+            assert!(found("U10", &unmanaged, Some(&at("RollingOut")), &there).is_empty());
         }
     }
 }

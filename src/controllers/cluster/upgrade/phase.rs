@@ -14,6 +14,8 @@ use multigres_crds::v1alpha1::{
 use multigres_crds::{migration, window};
 
 const PROCEED: &str = "To start it now, use kubectl multigres proceed";
+const UNCHECKED: &str =
+    "The upgrade waits until each database answers which roles would get the rights of a superuser";
 
 /// The result of the checks that precede an upgrade.
 pub enum Obstacle {
@@ -54,8 +56,11 @@ pub fn before(
     } else if recorded.is_none() {
         // The status announces the upgrade first. Its next version is this operator's own view of the cluster.
         (AwaitingTurn, "The upgrade is about to begin".to_owned())
-    } else if matches!(obstacle, Obstacle::Unknown) || has(cluster, AVAILABLE, "False") {
-        (AwaitingTurn, format!("The upgrade waits until the cluster is available. {PROCEED}"))
+    } else if matches!(obstacle, Obstacle::Unknown) {
+        (AwaitingTurn, format!("{UNCHECKED}. {PROCEED}, which skips that check"))
+    } else if has(cluster, AVAILABLE, "False") || has(cluster, STALLED, "True") {
+        // Its rollout could not end, and would keep the turn from all others.
+        (AwaitingTurn, format!("The upgrade waits until the cluster is available and not stalled. {PROCEED}"))
     } else if let Some(other) = take_turn() {
         (AwaitingTurn, format!("The upgrade waits for that of MultigresCluster {other}. {PROCEED}"))
     } else {

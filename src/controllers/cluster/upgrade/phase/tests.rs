@@ -37,8 +37,9 @@ fn an_upgrade_begins_only_if_nothing_is_missing() {
         (policy(json!({"startAt": NOON})), json!({"status": {"changes": {"startAt": NOON}}}));
     let (down, paused) = (conditions("False", "True", "False"), json!({"spec": {"paused": true}}));
     let (unannounced, begun) = (recorded(Value::Null), recorded(json!({"phase": "RollingOut"})));
+    let stalled = conditions("True", "False", "True");
     let was_approved = recorded(json!({"approved": true}));
-    let cases: [(&[&Value], &str, UpgradePhase); 22] = [
+    let cases: [(&[&Value], &str, UpgradePhase); 23] = [
         (&[], "", RollingOut),
         (&[&unannounced], "", AwaitingTurn),
         (&[&unannounced, &proceed], "", AwaitingTurn),
@@ -52,6 +53,7 @@ fn an_upgrade_begins_only_if_nothing_is_missing() {
         (&[&closed, &proceed], "", RollingOut),
         (&[&closed, &begun], "taken", RollingOut),
         (&[&down], "", AwaitingTurn),
+        (&[&stalled], "", AwaitingTurn),
         (&[&down, &proceed], "unknown", RollingOut),
         (&[], "unknown", AwaitingTurn),
         (&[&strict, &proceed], "", AwaitingApproval),
