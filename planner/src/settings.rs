@@ -96,6 +96,7 @@ mod tests {
     fn reviewed(changes: &[(&str, Option<&str>)]) -> (String, String) {
         let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
         let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
+        shard.parameters.clear();
         shard.parameters.insert("Work_Mem".to_owned(), "8MB".to_owned());
         shard.parameters.insert("shared_buffers".to_owned(), "1GB".to_owned());
         let own = [

@@ -42,6 +42,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::build::Environment;
 
     #[test]
     fn only_the_number_of_pods_and_renewals_reach_a_held_workload() {
@@ -61,7 +62,7 @@ mod tests {
     fn the_scripts_of_a_held_shard_get_the_present_facts() {
         let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
         let shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
-        let scripts = [first_copy::file(&shard, None), compare::file(&shard, "ns", &Default::default())];
+        let scripts = [first_copy::file(&shard, None), compare::file(&shard, "ns", &Environment::default())];
         for (key, script) in scripts {
             let live = json!({"data": {key: "OTHERS_SERVE=yes\n# Old.\nrun\n# More.\n"}});
             let kept = keep_pods(&json!({"data": {key: script}}), &live);

@@ -219,7 +219,7 @@ impl<'a> PoolBuilder<'a> {
             labels.insert(labels::REPOSITORY.to_owned(), server);
         }
         // Otherwise, a node with a reader is as full as one with a voter, and two voters end up on one node.
-        if shard.has_readers_in(self.spec) {
+        if self.spec.has_readers() {
             let labels = template.metadata.get_or_insert_default().labels.get_or_insert_default();
             labels.insert(labels::READ_ONLY.to_owned(), "true".to_owned());
         } else {

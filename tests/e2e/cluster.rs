@@ -440,7 +440,7 @@ impl Seen {
         let pools = self
             .shard()
             .into_iter()
-            .flat_map(|shard| shard.spec.pools.iter().filter(|pool| shard.spec.has_readers_in(pool)));
+            .flat_map(|shard| shard.spec.pools.iter().filter(|pool| pool.has_readers()));
         let readers: usize = pools.map(|pool| usize::try_from(pool.replicas).unwrap_or(0)).sum();
         consensus.leader.is_some()
             && consensus.leader.as_deref() == self.primary()

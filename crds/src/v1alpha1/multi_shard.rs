@@ -199,12 +199,6 @@ impl MultiShardSpec {
         self.postgres_exporter.is_some()
     }
 
-    /// True if the instances of a pool are read replicas: the orchestrators do not see them, so they neither vote nor
-    /// lead.
-    pub fn has_readers_in(&self, pool: &ShardPool) -> bool {
-        pool.type_ == PoolType::ReadOnly
-    }
-
     /// True if logical replication slots can follow the primary.
     pub fn has_slot_failover(&self) -> bool {
         self.voting_pools().any(|pool| pool.slot_failover)
@@ -212,7 +206,7 @@ impl MultiShardSpec {
 
     /// The pools whose instances vote.
     pub fn voting_pools(&self) -> impl Iterator<Item = &ShardPool> {
-        self.pools.iter().filter(|pool| !self.has_readers_in(pool))
+        self.pools.iter().filter(|pool| !pool.has_readers())
     }
 
     /// True if the primary returns to a pool.
@@ -348,6 +342,13 @@ pub struct ShardPool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub service_account_name: Option<String>,
+}
+
+impl ShardPool {
+    /// True if the instances are read replicas: the orchestrators do not see them, so they neither vote nor lead.
+    pub fn has_readers(&self) -> bool {
+        self.type_ == PoolType::ReadOnly
+    }
 }
 
 impl MultiShardSpec {

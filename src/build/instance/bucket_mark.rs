@@ -187,7 +187,11 @@ esac"#;
         let scripts = |shard: &MultiShard| {
             let mut manifests = shard.build(&Environment::default());
             add_script(shard, &Owner::new("ns", "c", "1"), &mut manifests);
-            manifests.iter().filter(|manifest| manifest.body["data"][FILE].is_string()).count()
+            manifests
+                .into_iter()
+                .map(Manifest::into_body)
+                .filter(|body| body["data"][FILE].is_string())
+                .count()
         };
         assert_eq!(scripts(&shard), 0);
         shard.spec.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r"}})).unwrap();

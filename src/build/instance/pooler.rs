@@ -174,7 +174,7 @@ impl<'a> Pooler<'a> {
         let hostname = pooler_host("$(POD_NAME)", self.namespace, self.env);
         let connections =
             pooled_connections(MAX_CONNECTIONS.among(&self.shard.parameters), self.shard.is_direct());
-        let (cell, topology) = if self.shard.has_readers_in(self.pool) {
+        let (cell, topology) = if self.pool.has_readers() {
             (names::readers_cell(&self.pool.cell), topology::of_readers(&self.shard.global_topology))
         } else {
             (self.pool.cell.clone(), self.shard.global_topology.clone())

@@ -124,9 +124,8 @@ impl Login<'_> {
         self.shard.spec.connection_of(self.role) == Some(Connection::Direct) && !self.record.awaits_direct
     }
 
-    /// True in a shard without a `connection`, whose Secrets stay as they are until its upgrade.
-    /// Their `sslmode=prefer` makes node-postgres demand
-    /// TLS, and their `read-write` leaves postgres.js on a standby.
+    /// True in a shard without a `connection`, whose Secrets stay as they are until its upgrade. Their `sslmode=prefer`
+    /// makes node-postgres demand TLS, and their `read-write` leaves postgres.js on a standby.
     fn is_of_earlier_form(&self) -> bool {
         self.shard.spec.connection_of(self.role).is_none()
     }

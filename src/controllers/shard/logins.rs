@@ -316,7 +316,7 @@ mod tests {
             |shard| shard.status.get_or_insert_default().primary = Some("one-that-leaves".to_owned()),
         ];
         let (mut shard, record) = (shard(), DatabaseRecord::default());
-        (shard.spec.connection, shard.spec.direct_access) = (None, None);
+        (shard.spec.connection, shard.spec.direct_access, shard.spec.primary_service) = (None, None, None);
         for (index, change) in changes.into_iter().enumerate() {
             let before = digest(&shard, &record, &[], &[], "", None);
             change(&mut shard);

@@ -63,7 +63,7 @@ pub async fn apply(
     keep_former_backups(shard, cx, wanted);
     // A reader without data would initialize a new shard, because it does not share the locks of the voters.
     if !cx.topology.is_absent() && !seen.state.roles.is_led() {
-        let readers = shard.spec.pools.iter().filter(|pool| shard.spec.has_readers_in(pool));
+        let readers = shard.spec.pools.iter().filter(|pool| pool.has_readers());
         let sets: Vec<String> = readers.map(|pool| shard.spec.names().pool(&pool.name)).collect();
         wanted.hold_new_pods_of(|manifest| sets.contains(&manifest.name), |key| cx.objects.get(key));
     }

@@ -17,7 +17,7 @@ use crate::topology::{Access, Error};
 /// reader is removed, because gateways and terminating readers still use them.
 pub async fn ensure(global: &Access, shard: &MultiShardSpec) -> Result<(), Error> {
     let root = global.of_readers().root;
-    let own = shard.pools.iter().filter(|pool| shard.has_readers_in(pool)).map(|pool| {
+    let own = shard.pools.iter().filter(|pool| pool.has_readers()).map(|pool| {
         let name = names::readers_cell(&pool.cell);
         let server_addresses = global.address.split(',').map(str::to_owned).collect();
         Cell { root: format!("{root}/{name}"), name, server_addresses }

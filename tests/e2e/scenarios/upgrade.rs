@@ -232,7 +232,7 @@ async fn has_ended(cluster: &Cluster) -> anyhow::Result<()> {
 async fn has_todays_pods(cluster: &Cluster) -> anyhow::Result<()> {
     let programs = |spec: &Value| -> Vec<Value> {
         let containers =
-            ["initContainers", "containers"].into_iter().flat_map(|list| spec[list].as_array()).flatten();
+            ["initContainers", "containers"].into_iter().filter_map(|list| spec[list].as_array()).flatten();
         containers.map(|it| json!([it["name"], it["image"], it["command"], it["args"]])).collect()
     };
     let pods = cluster.api::<Pod>().list(&ListParams::default()).await?;

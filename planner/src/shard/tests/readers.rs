@@ -27,7 +27,7 @@ fn readers_are_told_about_the_primary_in_turns() {
 #[test]
 fn readers_are_no_copies_and_take_no_backups() {
     let cases: [(Change, &str); 4] = [
-        (|shard| shard.named("a-0").outdated = Some(Outdated::Template), "AwaitingQuorum"),
+        (|shard| shard.pools[0].desired = 1, "AwaitingQuorum"),
         (|shard| shard.named("b-0").outdated = Some(Outdated::Template), "evict b-0"),
         (|shard| shard.pools[1].desired = 0, "b to 1"),
         (|shard| shard.ask("backup", Duration::ZERO), "backup from a-0"),

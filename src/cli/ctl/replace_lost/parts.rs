@@ -112,7 +112,7 @@ fn obstacle_of_shard(
     lacks_backups: bool,
 ) -> Option<String> {
     let (spec, policy) = (&shard.spec, shard.spec.durability_policy);
-    let voters = instances(spec).filter(|(pod, pool)| !spec.has_readers_in(pool) && is_left(pod));
+    let voters = instances(spec).filter(|(pod, pool)| !pool.has_readers() && is_left(pod));
     let cells: Vec<&String> = voters.map(|(_, pool)| &pool.cell).collect();
     // The standbys that a single instance is getting are no copies yet.
     let first = shard.status.as_ref().and_then(|status| status.first_standbys.as_ref());

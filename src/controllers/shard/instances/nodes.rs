@@ -41,9 +41,7 @@ impl Nodes {
                 waits && node_of(&lost.pod).is_none() && lost.claim == data_claim_name(&lost.pod)
             });
         }
-        let votes = |name: &String| {
-            shard.spec.place_of(name).is_some_and(|(pool, _)| !shard.spec.has_readers_in(pool))
-        };
+        let votes = |name: &String| shard.spec.place_of(name).is_some_and(|(pool, _)| !pool.has_readers());
         let placed = |name: String| state.living(&name).and(node_of(&name)).map(|node| (name, node));
         let spread = match state.pod_names().into_iter().filter(votes).map(placed).collect() {
             // An election needs all voters but one.
