@@ -258,26 +258,26 @@ async fn a_later_shard_gets_the_password_and_can_restore_it() {
     assert_eq!(namespace.until("secret", PASSWORD, "is there again", |_| true).await["data"], before);
 }
 
-/// Without units, the first shard of a database writes its connection Secret, whatever its table group.
+/// In the first releases, the first shard of a database wrote its connection Secret, whatever its table group.
 #[tokio::test]
 async fn the_default_shard_takes_over_the_connection_secret() {
     let namespace = Installation::shared().await.namespace("password-units").await;
-    namespace.opt_out(true).await;
-    let mut cluster = with_groups(&["orders", "default"]);
     let owned_by = |shard: &'static str| {
         move |secret: &Value| {
             let owners = &secret["metadata"]["ownerReferences"];
             owners[0]["name"] == shard && owners[1].is_null()
         }
     };
-    namespace.apply(&cluster.to_string()).await.unwrap();
-    let before =
-        namespace.until("secret", CONNECTION, "of the first shard", owned_by("small-app-orders-0-inf")).await;
-    cluster["spec"]["databases"]["defaultDatabase"] = "app".into();
-    namespace.apply(&cluster.to_string()).await.unwrap();
+    namespace.apply(&with_groups(&["orders", "default"]).to_string()).await.unwrap();
+    converged(&namespace, "small").await;
+    let before = namespace.until("secret", CONNECTION, "exists", owned_by(SHARD)).await;
+    let own = namespace.until("secret", "small-app-orders-0-inf-connection", "exists", |_| true).await;
+    let mut first = own["metadata"]["ownerReferences"][0].clone();
+    first["controller"] = json!(true);
+    let of_first = json!({"metadata": {"ownerReferences": [first]}}).to_string();
+    namespace.must(&["patch", "secret", CONNECTION, "--type=merge", "-p", &of_first]).await;
     let after = namespace.until("secret", CONNECTION, "of the default shard", owned_by(SHARD)).await;
     assert_eq!((&after["metadata"]["uid"], &after["data"]), (&before["metadata"]["uid"], &before["data"]));
-    let own = namespace.until("secret", "small-app-orders-0-inf-connection", "exists", |_| true).await;
     assert_eq!(own["data"]["password"], before["data"]["password"]);
     reports_no_problem(&namespace).await;
 }

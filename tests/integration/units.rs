@@ -147,9 +147,8 @@ async fn store_with_shared_gateways(namespace: &Namespace<'_>) {
     shard["metadata"]["ownerReferences"] = other["metadata"]["ownerReferences"].take();
     namespace.with_input(&["create", "-f", "-"], &shard.to_string()).await.unwrap();
     namespace.apply(&two_databases()).await.unwrap();
-    let is_available =
-        |shard: &Value| condition(shard, "Available").is_some_and(|(status, _)| status == "True");
-    namespace.until("multishard", "small-audit-default-0-inf", "it is available", is_available).await;
+    let runs = |shard: &Value| shard["status"]["readyInstances"] == 3;
+    namespace.until("multishard", "small-audit-default-0-inf", "its instances run", runs).await;
     namespace.opt_out(false).await;
 }
 

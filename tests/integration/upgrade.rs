@@ -111,11 +111,11 @@ async fn an_upgrade_waits_for_approval_its_window_and_its_turn() {
     person.fails(&["proceed", "small"], &id);
 
     // Volumes grow meanwhile, in their StatefulSet.
-    let told = first.apply(&SMALL.replace("storage: 2048Mi", "storage: 3Gi")).await.unwrap();
+    let told = second.apply(&SMALL.replace("storage: 2048Mi", "storage: 3Gi")).await.unwrap();
     assert!(told.contains("begins with the upgrade"), "{told}");
     let has_grown = |claim: &Value| claim["spec"]["resources"]["requests"]["storage"] == "3Gi";
-    first.until("pvc", &format!("data-{SHARD}-a-primary-pg-0"), "has grown", has_grown).await;
-    waits(&first, "AwaitingApproval").await;
+    second.until("pvc", &format!("data-{SHARD}-a-primary-pg-0"), "has grown", has_grown).await;
+    waits(&second, "AwaitingWindow").await;
     assert_eq!([templates(&first).await, templates(&second).await], before);
 
     first.must(&["annotate", CLUSTER, "small", &format!("{APPROVE}={id}")]).await;

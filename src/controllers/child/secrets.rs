@@ -66,8 +66,8 @@ pub fn other_shards(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultiShard>> {
     shards
 }
 
-/// Creates or updates a connection Secret. In a cluster without units, it belongs to the first shard of its database.
-/// So it is taken over from a shard that no longer writes it.
+/// Creates or updates a connection Secret. It is taken over from a shard that no longer writes it: the first
+/// releases gave it to the first shard of its database.
 pub async fn publish(shard: &MultiShard, cx: &Context, manifest: &Manifest) -> Option<Trouble> {
     let has_stopped = |other: &MultiShard| {
         other.spec.database_record.is_none()

@@ -89,6 +89,15 @@ async fn no_rule_of_updates_makes_a_client_delete_a_cluster() {
     force(&namespace, &before, &[("U10", add, &[("", "spec.cells.templates[2].name", "")])], &mut tried)
         .await;
 
+    // No member of its etcd has started.
+    namespace.resource(children::ETCD.1).create(&children::sound(children::ETCD)).await.allowed();
+    let grow: fn(&mut Value) = |c| topology(c)["managedSpec"] = json!({"replicas": 5});
+    let patch = json!({"spec": edited(before.clone(), grow)["spec"]});
+    let is_known = || async { (!clusters.merge("alone", patch.clone()).await.is_allowed()).then_some(()) };
+    eventually("admission knows of the etcd", is_known).await.unwrap();
+    let causes: &'static [_] = &[("", "spec.globalTopoServer.managedSpec.replicas", "")];
+    force(&namespace, &before, &[("U03", grow, causes)], &mut tried).await;
+
     for rule in multigres_webhooks::rules::RULES.iter().filter(|rule| rule.id.starts_with('U')) {
         assert!(tried.contains(rule.id), "{} was not forced", rule.id);
     }

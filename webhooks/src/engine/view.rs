@@ -31,7 +31,7 @@ pub(crate) fn etcd_path(etcd: &CellEtcd<'_>, field: &str) -> FieldPath {
         .fields(field)
 }
 
-/// True if Multigres can run a table group without units: it is `default`, and has one shard.
+/// True if Multigres can run a table group under its own name: it is `default`, and has one shard.
 pub(crate) fn is_default_shard(group: &TableGroupSource<'_>) -> bool {
     group.name == defaults::TABLE_GROUP && group.shards <= 1
 }

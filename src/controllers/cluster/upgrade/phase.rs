@@ -8,8 +8,8 @@ use multigres_crds::v1alpha1::UpgradePhase::{
     AwaitingApproval, AwaitingTurn, AwaitingWindow, BackingUp, Blocked, RollingOut,
 };
 use multigres_crds::v1alpha1::{
-    AVAILABLE, Approval, ChangesStatus, MultigresCluster, PROGRESSING, STALLED, UpgradePhase, UpgradeStatus,
-    condition,
+    AVAILABLE, Approval, ChangesStatus, MultigresCluster, PROGRESSING, SHARED_GATEWAYS, STALLED,
+    UpgradePhase, UpgradeStatus, condition,
 };
 use multigres_crds::{migration, window};
 
@@ -58,8 +58,7 @@ pub fn before(
         (AwaitingTurn, "The upgrade is about to begin".to_owned())
     } else if matches!(obstacle, Obstacle::Unknown) {
         (AwaitingTurn, format!("{UNCHECKED}. {PROCEED}, which skips that check"))
-    } else if has(cluster, AVAILABLE, "False") || has(cluster, STALLED, "True") {
-        // Its rollout could not end, and would keep the turn from all others.
+    } else if has(cluster, AVAILABLE, "False") || would_stay_stalled(cluster) {
         (AwaitingTurn, format!("The upgrade waits until the cluster is available and not stalled. {PROCEED}"))
     } else if let Some(other) = take_turn() {
         (AwaitingTurn, format!("The upgrade waits for that of MultigresCluster {other}. {PROCEED}"))
@@ -107,6 +106,11 @@ pub fn after(
             .map(|shard| at(BackingUp, format!("The upgrade ends with a backup of MultiShard {shard}")));
     }
     Some(at(RollingOut, String::new()))
+}
+
+/// True if a rollout could not end, and would keep the turn from all others. Shared gateways end with the rollout itself.
+fn would_stay_stalled(cluster: &MultigresCluster) -> bool {
+    has(cluster, STALLED, "True") && !has(cluster, SHARED_GATEWAYS, "True")
 }
 
 fn has(cluster: &MultigresCluster, type_: &str, value: &str) -> bool {
