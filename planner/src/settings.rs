@@ -49,7 +49,7 @@ pub struct Review {
 /// a start. A mistake in one shows only then, when no SQL can undo it.
 pub fn review(shard: &MultiShardSpec, stored: &StringMap, read_at_start: &[String]) -> Review {
     let mut review = Review::default();
-    // Data of an older revision lacks the timeout, so it returns only together with the others.
+    // Data that an earlier release has created lacks the timeout, so it returns only together with the others.
     let has_timeout = stored.contains_key(ARCHIVE_TIMEOUT.0) || !stored.contains_key("archive_command");
     let required: Vec<_> = REQUIRED.into_iter().chain(has_timeout.then_some(ARCHIVE_TIMEOUT)).collect();
     for &(name, value) in

@@ -94,6 +94,8 @@ pub async fn a_cluster_gets_todays_pods(bench: &mut Bench) -> anyhow::Result<()>
         "the manifest has changed the cluster"
     );
     cluster.journal.stop();
+    // Without a rollout, nothing has archived the moment yet.
+    read(&cluster, "select pg_switch_wal()").await?;
     serve_buckets(&node.kubectl(), report).await?;
     journal_is_restored(node, &cluster, &format!("time: \"{moment}\""), rows).await
 }
@@ -163,13 +165,13 @@ async fn a_privileged_role_blocks(cluster: &Cluster) -> anyhow::Result<()> {
     }
     let mapping = "create role reporter; create foreign data wrapper w; create server s foreign data wrapper w; \
                    create user mapping for reporter server s options (password_required 'false')";
-    cluster.local_sql(&primary(cluster).await?, mapping).await?;
+    read(cluster, mapping).await?;
     let names_it = |seen: &Seen| {
         let upgrade = seen.cluster.status.as_ref().and_then(|status| status.upgrade.as_ref());
         upgrade.is_some_and(|it| it.phase == UpgradePhase::Blocked && it.message.contains(": reporter."))
     };
     cluster.until("the role blocks the upgrade", names_it).await?;
-    cluster.local_sql(&primary(cluster).await?, "drop user mapping for reporter server s").await.map(drop)
+    read(cluster, "drop user mapping for reporter server s").await.map(drop)
 }
 
 /// The release's manifest opens the volumes that the release has retained.
