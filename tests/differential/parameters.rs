@@ -33,7 +33,8 @@ pub fn manifest(version: &str, name: &str, value: &str) -> Value {
         "spec": {
             "globalTopoServer": {"rootPath": "/multigres/a"},
             "cells": {"templates": [{"name": "a", "spec": {}}]},
-            "databases": {"templates": [{"name": "a", "spec": {
+            // With direct clients, the operator overrides superuser_reserved_connections.
+            "databases": {"connection": "Gateway", "templates": [{"name": "a", "spec": {
                 "images": {"postgres": format!("postgres:{version}")},
                 "postgresql": {"parameters": parameters},
                 "pools": [{"cell": "a", "primary": {"replicas": 3, "dataVolumeClaimTemplate": volume, "postgres": postgres}}],
