@@ -1,7 +1,7 @@
 //! Certificates that API servers trust, as in a `caBundle`.
 
 use std::collections::BTreeSet;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use pem::{EncodeConfig, LineEnding, Pem};
 use rustls_pki_types::CertificateDer;
@@ -33,6 +33,11 @@ impl Anchor {
     /// End of the certificate's validity.
     pub fn not_after(&self) -> SystemTime {
         self.not_after
+    }
+
+    /// Time from the beginning of its validity to the end.
+    pub(crate) fn lifetime(&self) -> Duration {
+        self.not_after.duration_since(self.not_before).unwrap_or_default()
     }
 
     /// True if the certificate is valid at this time.

@@ -114,7 +114,8 @@ impl Peers {
             return keyring.promote(now, &self.timing).map(Some);
         }
         let left = current.not_after().duration_since(now).unwrap_or_default();
-        if next.is_none() && left < self.timing.authority / 3 {
+        // A longer lifetime of new authorities is no reason to replace one early.
+        if next.is_none() && left < self.timing.authority.min(current.lifetime()) / 3 {
             return keyring.stage(now, &self.timing).map(Some);
         }
         Ok(None)
