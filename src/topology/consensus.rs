@@ -189,6 +189,12 @@ impl Access {
         leader_of(&poolers)?.remove(&Id::from(pooler)).await
     }
 
+    /// Adds a standby to the cohort of a shard, as an orchestrator would.
+    pub async fn add_to_cohort(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<(), Error> {
+        let poolers = observe_poolers(self, shard).await?;
+        leader_of(&poolers)?.add(&Id::from(pooler)).await
+    }
+
     /// Makes a standby discard the WAL that its primary does not have. Returns when this is done, which may take long.
     /// The result is false if nothing was discarded.
     pub async fn rewind_pooler(&self, shard: &MultiShardSpec, pooler: &PoolerId) -> Result<bool, Error> {

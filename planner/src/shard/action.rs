@@ -39,6 +39,8 @@ pub enum Action {
     Reelect(String),
     /// Tells a standby about the primary.
     Follow(String),
+    /// Adds a standby that follows to the cohort.
+    Admit(String),
     /// Removes a stranded standby from the cohort. This creates a newer rule, so that it can follow again.
     Free(String),
     /// Discards the WAL of a lost instance that its primary does not have.

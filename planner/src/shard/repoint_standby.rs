@@ -1,5 +1,5 @@
 //! Tells standbys about their primary if no orchestrator does. Those do not see readers, and take any stream of WAL for
-//! that of the primary.
+//! that of the primary. While none runs, the operator also adds standbys to the cohort.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ impl Told {
     }
 
     pub(super) fn note(&mut self, action: &Action, now: Moment) {
-        if let Action::Follow(pod) = action {
+        if let Action::Follow(pod) | Action::Admit(pod) = action {
             self.0.insert(pod.clone(), now);
         }
     }
@@ -31,12 +31,21 @@ pub(super) fn propose(shard: &ShardState, memory: &ShardMemory) -> Option<Action
     let roles = &shard.roles;
     let told = |pod: &String| memory.told.0.get(pod).copied();
     let is_unopposed = roles.primary.is_some() && roles.promised <= roles.term;
+    let is_left_out = |pod: &str| {
+        shard.lacks_orchestrators
+            && roles.is_led()
+            && !roles.has_joined(pod)
+            && shard
+                .living(pod)
+                .is_some_and(|pod| pod.serving && pod.ordinal < shard.pool_of(pod).map_or(0, |it| it.desired))
+    };
     let astray = roles.members.iter().filter(|(pod, member)| {
-        member.is_astray
+        (member.is_astray || (member.role.is_some() && is_left_out(pod)))
             && shard.living(pod).is_some()
             && (roles.is_led() || (is_unopposed && !member.is_reader))
     });
-    let pod = astray.map(|(pod, _)| pod).min_by_key(|pod| told(pod))?;
+    let (pod, member) = astray.min_by_key(|(pod, _)| told(pod))?;
     let is_due = shard.rewinding.is_none() && shard.now.is_due(told(pod), AGAIN);
-    is_due.then(|| Action::Follow(pod.clone()))
+    let action = if member.streaming && !member.is_astray { Action::Admit } else { Action::Follow };
+    is_due.then(|| action(pod.clone()))
 }

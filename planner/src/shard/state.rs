@@ -58,6 +58,8 @@ pub struct ShardState {
     pub backups: Backups,
     /// The planned changes of the primary.
     pub handovers: Handovers,
+    /// True if no orchestrator is to run, as while the instances get TLS. The operator then brings standbys into the cohort.
+    pub lacks_orchestrators: bool,
     /// True if the tables of the consensus are lost.
     pub is_consensus_lost: bool,
     /// True while the server of the backup volume does not serve the primary, or is about to be replaced.

@@ -163,6 +163,7 @@ fn in_words(action: &Action) -> String {
         Action::Elect { to, .. } => format!("elect {to}"),
         Action::Reelect(pod) => format!("reelect {pod}"),
         Action::Follow(pod) => format!("tell {pod}"),
+        Action::Admit(pod) => format!("admit {pod}"),
         Action::Free(pod) => format!("free {pod}"),
         Action::Rewind(pod) => format!("rewind {pod}"),
         Action::Recreate { pod, .. } => format!("recreate {pod}"),

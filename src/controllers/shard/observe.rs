@@ -3,11 +3,12 @@
 mod instances;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::quantity::Quantity;
-use multigres_crds::v1alpha1::{MultiShard, Truth};
+use multigres_crds::v1alpha1::{MultiOrch, MultiShard, Truth};
 use multigres_crds::{defaults, labels};
 use multigres_planner::Moment;
 use multigres_planner::shard::{Handovers, NewRoot, ShardState};
@@ -84,6 +85,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         password: password.state(),
         growth: volumes::growing(shard, cx),
         handovers,
+        lacks_orchestrators: orchestrator(shard, cx).is_some_and(|orch| !orch.spec.has_pods()),
         importer: import::importer(shard, cx).filter(|_| !must_renew(shard, cx, &labeled)),
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
@@ -159,13 +161,18 @@ async fn roles(shard: &MultiShard, cx: &Context) -> Roles {
     roles
 }
 
-fn new_root(shard: &MultiShard, cx: &Context) -> NewRoot {
-    let orchestrator = cx.stores.orch.find(|orch| {
+/// The MultiOrch in the root of a shard.
+fn orchestrator(shard: &MultiShard, cx: &Context) -> Option<Arc<MultiOrch>> {
+    cx.stores.orch.find(|orch| {
         orch.namespace_str() == shard.namespace_str()
             && orch.spec.cluster == shard.spec.cluster
             && orch.spec.global_topology.root_path == shard.spec.global_topology.root_path
-            && orch.status.as_ref().is_some_and(|status| status.ready_replicas > 0)
-    });
+    })
+}
+
+fn new_root(shard: &MultiShard, cx: &Context) -> NewRoot {
+    let orchestrator = orchestrator(shard, cx)
+        .filter(|orch| orch.status.as_ref().is_some_and(|status| status.ready_replicas > 0));
     let has_new_templates = shard.spec.pools.iter().all(|pool| {
         let key = ObjectKey::new("StatefulSet", shard.namespace_str(), &shard.spec.names().pool(&pool.name));
         cx.observed(&key)

@@ -61,13 +61,23 @@ impl CohortLeader<'_> {
         Ok(())
     }
 
-    /// Removes a pooler from the cohort. The primary refuses if its rule has changed since it was read.
+    /// Adds a pooler to the cohort.
+    pub async fn add(&self, member: &Id) -> Result<(), Error> {
+        self.update(CohortUpdateOperation::Add, member).await
+    }
+
+    /// Removes a pooler from the cohort.
     pub async fn remove(&self, member: &Id) -> Result<(), Error> {
-        if !self.rule.cohort_members.contains(member) {
+        self.update(CohortUpdateOperation::Remove, member).await
+    }
+
+    /// The primary refuses if its rule has changed since it was read.
+    async fn update(&self, operation: CohortUpdateOperation, member: &Id) -> Result<(), Error> {
+        if self.rule.cohort_members.contains(member) == (operation == CohortUpdateOperation::Add) {
             return Ok(());
         }
         let request = UpdateConsensusRuleRequest {
-            operation: CohortUpdateOperation::Remove.into(),
+            operation: operation.into(),
             standby_ids: vec![member.clone()],
             expected_outgoing_rule: self.rule.rule_number,
         };

@@ -160,3 +160,19 @@ fn a_rollout_waits_until_the_cohort_has_stopped_changing() {
     }
     assert_eq!(passes.during(21..31), "30: evict a-0");
 }
+
+#[test]
+fn without_orchestrators_the_operator_brings_a_voter_into_the_cohort() {
+    let cases: [(Change, &str); 4] = [
+        (|_| {}, "0: admit a-1, 5: admit a-1"),
+        (|shard| shard.member("a-1").streaming = false, "0: tell a-1, 5: tell a-1"),
+        (|shard| shard.member("a-1").in_cohort = true, ""),
+        (|shard| shard.lacks_orchestrators = false, ""),
+    ];
+    for (change, expected) in cases {
+        let mut shard = shard_of(&[("a", 3)]);
+        shard.lead("a-0");
+        (shard.lacks_orchestrators, shard.member("a-1").in_cohort) = (true, false);
+        assert_eq!(Passes::new(shard, change).during(0..7), expected);
+    }
+}

@@ -104,6 +104,11 @@ impl Actor<'_> {
             }
             Action::Reelect(pod) => failover::elect(shard, cx, &state.roles, None, pod).await?,
             Action::Follow(pod) => self.point_standby(pod).await?,
+            Action::Admit(pod) => {
+                let (global, id) = self.pooler(pod).await?;
+                topology::written(global.add_to_cohort(&shard.spec, &id).await)?;
+                tracing::info!(pod, "added a standby to the cohort");
+            }
             Action::Free(pod) => {
                 self.leave_cohort(pod).await?;
                 let note = format!(

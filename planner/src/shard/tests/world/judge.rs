@@ -86,6 +86,7 @@ impl World {
                 check(!self.serves_writes(), "an election is repeated while writes are served");
             }
             Action::Backup(_) | Action::KeepVolume { .. } | Action::Move(_) | Action::Follow(_) => {}
+            Action::Admit(_) => check(false, "a standby is admitted although orchestrators run"),
         }
     }
 

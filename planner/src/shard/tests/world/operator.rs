@@ -41,6 +41,7 @@ impl World {
             time: self.time(),
             durability: self.durability,
             may_recreate: true,
+            lacks_orchestrators: false,
             forced_at: self.is_forced.then(|| self.time()),
             pools: self.pools.iter().enumerate().filter_map(pool).collect(),
             pods: self.pods.iter().map(|(slot, pod)| self.pod(*slot, pod, &roles)).collect(),
@@ -275,7 +276,8 @@ impl World {
             | Action::Move(_)
             | Action::HandOver { .. }
             | Action::Reelect(_)
-            | Action::Follow(_) => {}
+            | Action::Follow(_)
+            | Action::Admit(_) => {}
         }
         Outcome::Done
     }
