@@ -55,7 +55,7 @@ pub use multi_shard::disruption_budget;
 pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS, pod_monitor, pod_monitors};
 pub use pod::{RESTARTED_AT, renewed};
 pub use render::{manifests, render};
-pub use topo_server::{etcd_settings, peers};
+pub use topo_server::{etcd_settings, has_peer_tls, peers};
 pub use topology::ROOT_FLAG;
 pub use volume::{BACKUP_PATH, DATA, PGDATA, POOLER_DIR, SOCKET_DIR, data_claim, data_claim_name};
 

@@ -14,7 +14,7 @@ mod conditions;
 mod news;
 mod survey;
 
-pub use cluster::{ClusterView, cluster_status};
+pub use cluster::{ClusterView, TlsState, cluster_status};
 pub use conditions::{
     Circumstances, ConditionState, Requirement, Trouble, awaiting_window, child_conditions, conditions,
 };

@@ -47,5 +47,8 @@ pub use pools::{
     ContainerRef, Origin, PoolFields, PoolSource, TableGroupSource, key_byte, key_bytes, key_ranges,
     table_groups,
 };
-pub use topology::{CellEtcd, cell_etcds, cell_root, global_endpoints, global_topology, internal_tls};
+pub use topology::{
+    CellEtcd, cell_etcds, cell_root, etcd_tls, global_endpoints, global_topology, internal_tls,
+    unmanaged_peer,
+};
 pub use units::{UnitSource, default_database, has_default_shard, is_unit, unit_count, units};

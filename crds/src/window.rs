@@ -4,7 +4,8 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 
 use crate::schedule::Schedule;
 use crate::v1alpha1::{
-    AVAILABLE, ChangePolicy, ChangeWindow, ChangesStatus, MultigresClusterStatus, STALLED, condition,
+    AVAILABLE, ChangePolicy, ChangeWindow, ChangesStatus, MultigresClusterStatus, STALLED, TlsStage,
+    condition,
 };
 
 /// Time for which `startAt` also lets renewals and failbacks begin. Their controllers do not watch the cluster.
@@ -41,9 +42,10 @@ impl ChangePolicy {
     }
 
     /// True if a new spec waits for neither a window nor a rehearsal, in a cluster with this status. A change to a cluster
-    /// that is broken is taken for its repair, unless it would also start changes that wait.
+    /// that is broken is taken for its repair, unless it would also start changes that wait. The move to TLS cannot pause.
     pub fn is_urgent(&self, status: Option<&MultigresClusterStatus>) -> bool {
         self.is_start_requested(status)
+            || status.is_some_and(MultigresClusterStatus::is_getting_tls)
             || status.is_some_and(|status| is_broken(status) && !status.has_waiting_changes())
     }
 
@@ -66,6 +68,11 @@ impl ChangePolicy {
 }
 
 impl MultigresClusterStatus {
+    /// True from the first restart for TLS until each instance has it. No orchestrator runs for much of that time.
+    pub fn is_getting_tls(&self) -> bool {
+        matches!(self.internal_tls, Some(TlsStage::Etcd | TlsStage::Instances))
+    }
+
     /// True if a change of the spec waits for a window or a rehearsal.
     pub fn has_waiting_changes(&self) -> bool {
         self.changes.as_ref().is_some_and(ChangesStatus::are_waiting)

@@ -5,10 +5,12 @@
 //! the old identity is removed and a new one without a vote is added. The new identity gets a vote once no pod
 //! without data can join under it.
 
+mod addresses;
 mod bootstrap;
 mod plan;
 mod rollout;
 
+pub use addresses::{Listener, readdress};
 pub use bootstrap::{Bootstrap, INITIAL_CLUSTER, INITIAL_CLUSTER_STATE};
 pub use plan::{MemberAction, MemberPlan, MemberStep, plan};
 pub use rollout::{MemberPod, with_rollout};
@@ -38,6 +40,8 @@ pub enum MemberChange {
     AddLearner(String),
     /// Give a member its vote. etcd refuses this until the member has caught up.
     Promote(u64),
+    /// Give a member these peer URLs.
+    Readdress(u64, Vec<String>),
 }
 
 /// A pod that should be a member of etcd.
@@ -52,8 +56,18 @@ pub struct Peer {
 impl Peer {
     /// The peer's entry in etcd's member list.
     pub fn entry<'a>(&self, members: &'a [EtcdMember]) -> Option<&'a EtcdMember> {
-        members.iter().find(|member| member.peer_urls.contains(&self.url))
+        members.iter().find(|member| self.is(member))
     }
+
+    /// True if this is the peer's entry, with TLS or without.
+    fn is(&self, member: &EtcdMember) -> bool {
+        member.peer_urls.iter().any(|url| authority(url) == authority(&self.url))
+    }
+}
+
+/// The host and the port of a URL.
+fn authority(url: &str) -> &str {
+    url.split_once("://").map_or(url, |(_, authority)| authority)
 }
 
 /// State of a member's pod.

@@ -33,6 +33,8 @@ pub enum Reason {
     NoDatabases,
     /// Only one orchestrator runs until all instances of the shards have joined.
     BringingUp,
+    /// The components get TLS between them, in stages. The message says what the present one waits for.
+    IntroducingTls,
     /// No primary accepts writes.
     NotServingWrites,
     /// An instance does not follow the primary: its copy would be missing if the primary failed.

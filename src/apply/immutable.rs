@@ -71,6 +71,14 @@ fn pin_modes(desired: &mut Value, live: &Value) {
     }
 }
 
+/// Keeps the labels of existing claim templates. The claims get new ones directly.
+fn pin_claim_labels(desired: &mut Value, live: &Value) {
+    const LABELS: &str = "/spec/volumeClaimTemplates/0/metadata/labels";
+    if let Some((wanted, is)) = desired.pointer_mut(LABELS).zip(live.pointer(LABELS)) {
+        wanted.clone_from(is);
+    }
+}
+
 /// Returns the desired object with the existing values of immutable fields, and the fields in which these differ.
 pub fn pin(kind: &str, mut desired: Value, live: &Value) -> (Value, Vec<String>) {
     let mut different = Vec::new();
@@ -82,6 +90,7 @@ pub fn pin(kind: &str, mut desired: Value, live: &Value) -> (Value, Vec<String>)
         pin_size(&mut desired, live);
         pin_modes(&mut desired, live);
     }
+    pin_claim_labels(&mut desired, live);
     for pointer in fields(kind) {
         let (Some(wanted), Some(is)) = (desired.pointer(pointer), live.pointer(pointer)) else { continue };
         let (wanted, is) = (json!({ "spec": wanted }), json!({ "spec": is }));

@@ -37,6 +37,9 @@ pub fn with_read_only_root(container: Container) -> Container {
     Container { security_context: Some(context), ..container }
 }
 
+/// The kubelet needs the HTTP port of a component, which authenticates nobody. By default, it offers Go's profiler.
+pub const NO_PROFILER: &str = "--pprof-http=false";
+
 /// A container of one of Multigres' components.
 pub struct ComponentContainer<'a> {
     /// Name of the program and its container.
@@ -64,6 +67,7 @@ impl ComponentContainer<'_> {
             format!("--http-port={}", self.http),
             format!("--grpc-port={}", self.grpc),
             format!("--hostname={}", self.hostname),
+            NO_PROFILER.to_owned(),
         ];
         args.extend(topology::args(self.topology));
         args.extend(self.args);

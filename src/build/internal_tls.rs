@@ -23,7 +23,8 @@ use super::object::metadata;
 use super::pod::{annotate, renewed};
 use super::{Environment, Manifest, volume};
 
-const VOLUME: &str = "internal-tls";
+/// Name of the volume with the certificate.
+pub const VOLUME: &str = "internal-tls";
 const PATH: &str = "/etc/multigres/internal";
 /// Files of the certificate, its key and the authorities.
 const FILES: [&str; 3] = ["tls.crt", "tls.key", "ca.crt"];
@@ -31,9 +32,10 @@ const FILES: [&str; 3] = ["tls.crt", "tls.key", "ca.crt"];
 /// Largest number of members of the global etcd. The certificate names all of them, so that it does not depend on their number.
 const ETCD_MEMBERS: i32 = 7;
 const DAY: Duration = Duration::from_hours(24);
-/// Lifetime of the certificate. Each renewal replaces all pods, so it is longer than that of other certificates.
-pub(super) const LIFETIME: Duration = DAY.saturating_mul(365);
-const AUTHORITY_LIFETIME: Duration = DAY.saturating_mul(3650);
+/// Lifetime of the certificate. Each renewal replaces all pods, which stops a single instance. So the first comes after three years.
+pub(super) const LIFETIME: Duration = DAY.saturating_mul(9 * 365);
+/// Lifetime of the authority. Its last third is longer than a certificate lasts.
+const AUTHORITY_LIFETIME: Duration = DAY.saturating_mul(30 * 365);
 
 /// The components of a cluster, for which the certificate is issued, without the etcds of its cells.
 pub fn peers(cluster: &str, namespace: &str, environment: &Environment) -> Peers {
@@ -116,7 +118,7 @@ pub fn server_and_client(
     })
 }
 
-/// Makes etcd accept only clients and members with the certificate. `etcdctl` in the container uses it too, and connects
+/// Makes etcd demand the certificate at each of its URLs with TLS. `etcdctl` in the container uses it too, and connects
 /// to this host, because the certificate does not name the loopback interface.
 pub fn etcd(container: Container, pods: &PodSettings, host: &str) -> Container {
     let mut container = with_certificate(container, pods, || {

@@ -1,7 +1,7 @@
 //! Builds the objects of a `TopoServer`: etcd.
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
-use k8s_openapi::api::core::v1::{ConfigMap, Container, EnvVar, PodTemplateSpec};
+use k8s_openapi::api::core::v1::{ConfigMap, Container, EnvVar, PodSpec, PodTemplateSpec};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_crds::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
@@ -27,6 +27,7 @@ const QUOTA: &str = "ETCD_QUOTA_BACKEND_BYTES";
 const LARGEST_QUOTA: i128 = 8 << 30;
 const NANOS: i128 = 1_000_000_000;
 
+const PEER_LISTENER: &str = "--listen-peer-urls=";
 const DATA_PATH: &str = "/var/lib/etcd";
 
 impl Build for TopoServer {
@@ -38,6 +39,12 @@ impl Build for TopoServer {
 /// The members of an etcd with this number of pods.
 pub fn peers(server: &TopoServer, env: &Environment, pods: i32) -> Vec<Peer> {
     EtcdBuilder::of(server, env).peers(pods)
+}
+
+/// True if the etcd of a pod demands TLS of the other members.
+pub fn has_peer_tls(pod: &PodSpec) -> bool {
+    let mut args = pod.containers.iter().flat_map(|container| container.args.iter().flatten());
+    args.any(|arg| arg.strip_prefix(PEER_LISTENER).is_some_and(|url| url.starts_with("https:")))
 }
 
 /// The ConfigMap with the settings that members read at startup.
@@ -178,9 +185,9 @@ impl<'a> EtcdBuilder<'a> {
             "--name=$(POD_NAME)".to_owned(),
             // A subdirectory, because the root of a volume may contain `lost+found`.
             format!("--data-dir={DATA_PATH}/data"),
-            format!("--listen-client-urls={}://0.0.0.0:{ETCD_CLIENT_PORT}", self.scheme()),
+            format!("--listen-client-urls={}", self.client_listeners()),
             format!("--advertise-client-urls={}", self.url("$(POD_NAME)", ETCD_CLIENT_PORT)),
-            format!("--listen-peer-urls={}://0.0.0.0:{ETCD_PEER_PORT}", self.scheme()),
+            format!("{PEER_LISTENER}{}://0.0.0.0:{ETCD_PEER_PORT}", self.scheme()),
             format!("--initial-advertise-peer-urls={}", self.url("$(POD_NAME)", ETCD_PEER_PORT)),
             format!("--initial-cluster-token={}.{}", self.name(), self.namespace),
             format!("--listen-metrics-urls=http://0.0.0.0:{ETCD_METRICS}"),
@@ -191,6 +198,13 @@ impl<'a> EtcdBuilder<'a> {
             "--heartbeat-interval=300".to_owned(),
             "--election-timeout=1500".to_owned(),
         ]
+    }
+
+    /// The port for clients can serve TLS and plain text together.
+    fn client_listeners(&self) -> String {
+        let has_both = self.spec.accepts_plain_text && self.spec.pods.internal_tls_secret_ref.is_some();
+        let schemes = [self.scheme()].into_iter().chain(has_both.then_some("https"));
+        schemes.map(|scheme| format!("{scheme}://0.0.0.0:{ETCD_CLIENT_PORT}")).collect::<Vec<_>>().join(",")
     }
 
     /// Maximum size of the database in bytes: half of the volume. The rest is for the WAL, and for a copy of the
@@ -216,7 +230,7 @@ impl<'a> EtcdBuilder<'a> {
     }
 
     fn has_tls(&self) -> bool {
-        self.spec.pods.internal_tls_secret_ref.is_some()
+        self.spec.demanded_certificate().is_some()
     }
 
     fn host(&self, pod: &str) -> String {

@@ -9,6 +9,7 @@ mod leading_shard;
 mod series;
 mod shared_gateways;
 mod stalled;
+mod tls_rollout;
 mod upgrade;
 mod volumes;
 mod window;
@@ -111,10 +112,12 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
     leading_shard::keep(&cx, &mut children.shards);
     let kept = kept_parts::keep(&cluster, &cx.stores, &mut children);
     let (changes, upgrade) = upgrade::hold(&cluster, &cx, &mut children).await;
+    let (tls, unstaged) = tls_rollout::advance(&cluster, &cx, &mut children).await;
     let unsecured = volumes::defer_delete(&cx, &mut children.shards).await;
     let mut manifests = build::manifests(&children);
     manifests.extend(build::pod_monitor(&cluster));
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
+    troubles.extend(unstaged);
     let mut applied = Application::default();
     if paused(&cluster) {
         applied = pause_children(&cluster, &cx, &uid).await;
@@ -122,7 +125,9 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
     } else if troubles.is_empty() {
         let waits = changes.as_ref().is_some_and(ChangesStatus::are_waiting);
         let held = if waits { &children.cell_topo_servers[..] } else { &[] };
-        troubles.extend(internal_tls::ensure(&cluster, held, &cx).await.err());
+        if tls.as_ref().is_none_or(|tls| tls.stage != TlsStage::Off) {
+            troubles.extend(internal_tls::ensure(&cluster, held, upgrade.as_ref(), &cx).await.err());
+        }
         if troubles.is_empty() || internal_tls::may_start(&cluster, &cx) {
             // Before all PodMonitors are known, an existing one would seem to be missing. Afterwards, the cluster
             // is reconciled again.
@@ -145,6 +150,8 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
         window::opens_in(changes.as_ref(), cx.clock.now().0).map(|left| left.min(RESYNC_INTERVAL));
     // No watch of the cluster reports its turn, its approval or its last backup.
     let upgrade_poll = upgrade.is_some().then_some(POLL_INTERVAL);
+    let tls_poll = tls.as_ref().and_then(tls_rollout::next_poll);
+    view.tls = tls;
     (view.changes, view.upgrade, view.is_unmigrated) = (changes, upgrade, unmigrated.is_some());
     view.troubles.extend(unmigrated);
     let status_delay = write_status(&cluster, &cx, &view).await?;
@@ -157,6 +164,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
         sharing.next_poll,
         window_opens,
         upgrade_poll,
+        tls_poll,
         status_delay,
         cache_poll,
     ];
@@ -339,7 +347,7 @@ async fn view(
     let (external_topology, out_of_space) = if topology_managed {
         (Truth::Unknown, None)
     } else {
-        topology::observe_external(cx, cluster, &resolve::global_topology(cluster)).await
+        topology::observe_external(cx, cluster, &tls_rollout::global_topology(cluster)).await
     };
     let existing = ExistingChildren { cluster, stores: &cx.stores, desired: children, applied };
     let is_missing = |key: &ObjectKey| cx.objects.get(key).is_none() && !applied.uncached.contains(key);

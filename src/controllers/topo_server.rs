@@ -35,6 +35,7 @@ pub struct Findings {
     ready: i32,
     /// True if it still answers reads, but refuses the writes of the components.
     out_of_space: bool,
+    ready_for_tls: bool,
 }
 
 impl Child for TopoServer {
@@ -76,7 +77,16 @@ impl Child for TopoServer {
         let out_of_space = seen.state.as_ref().is_some_and(|state| state.out_of_space);
         let mut report = status::report(self, &seen);
         nodes::keep_up(self, cx, &seen, !pass.has_failed(), &mut report).await;
-        (Findings { formed: seen.formed, members: seen.members, ready: seen.ready, out_of_space }, report)
+        (
+            Findings {
+                formed: seen.formed,
+                members: seen.members,
+                ready: seen.ready,
+                out_of_space,
+                ready_for_tls: seen.is_ready_for_tls,
+            },
+            report,
+        )
     }
 
     fn status_from(&self, survey: &Survey, findings: Findings, parts: StatusParts) -> Self::Status {
@@ -88,6 +98,7 @@ impl Child for TopoServer {
             conditions: parts.conditions,
             available: (has_quorum && !findings.out_of_space).into(),
             formed: findings.formed,
+            ready_for_tls: findings.ready_for_tls,
             members: findings.members,
             ready_replicas: survey.ready(),
             internal_certificate: parts.internal_certificate,
@@ -154,6 +165,10 @@ async fn execute_step(server: &TopoServer, cx: &Context, seen: &EtcdObservation)
                     format!("{pod} was added to etcd as a new member, without a vote yet"),
                 ),
                 MemberChange::Promote(_) => (EventReason::EtcdMemberPromoted, format!("{pod} votes in etcd")),
+                MemberChange::Readdress(_, urls) => {
+                    tracing::info!(pod, urls = urls.join(","), "changed the address of a member of etcd");
+                    return Ok(());
+                }
             }
         }
         (_, None) => return Ok(()),

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::autoscalers::Autoscalers;
 use super::placement::PodPlacement;
-use crate::build::{CHECK_INITDB, ROOT_FLAG, renewed};
+use crate::build::{CHECK_INITDB, ROOT_FLAG, internal_tls, renewed};
 
 /// The containers that serve: the first one runs PostgreSQL, and clients and standbys connect through the second.
 /// Other containers, such as an exporter or an injected sidecar, may fail without affecting clients.
@@ -52,6 +52,8 @@ pub struct Instance {
     pub password_version: Option<String>,
     /// The topology root in which its pooler registers.
     pub root: Option<String>,
+    /// True if it lacks the certificate of the components.
+    pub is_plain: bool,
     /// True while the container [`COPY_DATA`] runs.
     pub is_copying: bool,
     /// The check that keeps the pod from starting.
@@ -107,6 +109,11 @@ impl Instance {
             images,
             edited: edited(pod),
             root: root(pod),
+            is_plain: !pod["spec"]["volumes"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .any(|it| it["name"] == internal_tls::VOLUME),
             autoscalers: Autoscalers::project(&pod["metadata"]["annotations"]),
             password_version: pod["metadata"]["annotations"][renewed::PASSWORD].as_str().map(str::to_owned),
         }

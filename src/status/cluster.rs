@@ -42,8 +42,21 @@ pub struct ClusterView {
     pub changes: Option<ChangesStatus>,
     /// The rollout that follows an upgrade of the operator.
     pub upgrade: Option<UpgradeStatus>,
+    /// The state of a cluster whose components do not all demand TLS.
+    pub tls: Option<TlsState>,
     /// True if the former values could not be written into the spec.
     pub is_unmigrated: bool,
+}
+
+/// The state of a cluster whose components do not all demand TLS.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TlsState {
+    /// Its stage.
+    pub stage: TlsStage,
+    /// What the stage waits for. None while the spec asks for no TLS, or the change has not begun.
+    pub message: Option<String>,
+    /// True if only a person can end the stage.
+    pub needs_person: bool,
 }
 
 /// Reported state of one child of any kind.
@@ -110,6 +123,7 @@ pub fn cluster_status(view: &ClusterView) -> (MultigresClusterStatus, Vec<Condit
         children: references(children),
         changes: view.changes.clone(),
         upgrade: view.upgrade.clone(),
+        internal_tls: view.tls.as_ref().map(|tls| tls.stage),
         format: (!view.is_unmigrated).then_some(migration::FORMAT),
     };
     (status, conditions)

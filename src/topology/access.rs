@@ -2,6 +2,7 @@
 
 use multigres_crds::names;
 
+use super::etcd::desired::PLAIN;
 use super::proto::multigres::Cell;
 use super::{ClientCredentials, ComponentTls, Error, Etcd, Tenant};
 
@@ -38,9 +39,11 @@ impl Access {
     }
 
     /// Access to the topology of a cell. Like the components, the operator uses the credentials of the global
-    /// topology for it.
+    /// topology for it, unless the record asks for plain text.
     pub(super) fn of_cell(&self, cell: &Cell) -> Self {
-        Self { address: cell.server_addresses.join(","), root: cell.root.clone(), ..self.clone() }
+        let address = cell.server_addresses.join(",");
+        let credentials = self.credentials.clone().filter(|_| !address.starts_with(PLAIN));
+        Self { address: address.replace(PLAIN, ""), root: cell.root.clone(), credentials, ..self.clone() }
     }
 
     /// Access to the root of the readers.

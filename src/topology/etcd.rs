@@ -20,8 +20,8 @@ use super::proto::etcd::request_op::Request;
 use super::proto::etcd::{
     Compare, DeleteRangeRequest, DeleteRangeResponse, KeyValue, Member, MemberAddRequest, MemberAddResponse,
     MemberListRequest, MemberListResponse, MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest,
-    MemberRemoveResponse, PutRequest, RangeRequest, RangeResponse, RequestOp, StatusRequest, StatusResponse,
-    TxnRequest, TxnResponse,
+    MemberRemoveResponse, MemberUpdateRequest, MemberUpdateResponse, PutRequest, RangeRequest, RangeResponse,
+    RequestOp, StatusRequest, StatusResponse, TxnRequest, TxnResponse,
 };
 use super::rpc::GrpcPeer;
 use super::{ClientCredentials, Error, EtcdMember};
@@ -125,6 +125,12 @@ impl Etcd {
     pub async fn promote_member(&self, id: u64) -> Result<(), Error> {
         let request = MemberPromoteRequest { id };
         self.call("/etcdserverpb.Cluster/MemberPromote", request).await.map(|_: MemberPromoteResponse| ())
+    }
+
+    /// Replaces the URLs by which the others reach a member.
+    pub async fn update_member(&self, id: u64, peer_urls: Vec<String>) -> Result<(), Error> {
+        let request = MemberUpdateRequest { id, peer_urls };
+        self.call("/etcdserverpb.Cluster/MemberUpdate", request).await.map(|_: MemberUpdateResponse| ())
     }
 
     /// Removes a member, whose data can then no longer be used.

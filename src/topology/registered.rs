@@ -28,7 +28,8 @@ impl Pooler {
     pub fn of_tenant(record: MultiPooler, access: &Access) -> Option<Self> {
         let Host::Own(ip) = access.tenant.host(&record.hostname) else { return None };
         let has_own_role = access.tenant.pods.has_pooler_role(record.pod());
-        Some(Self { record, ip, tls: access.components.clone(), has_own_role })
+        let tls = access.components.clone().filter(|_| !access.tenant.pods.is_plain(record.pod()));
+        Some(Self { record, ip, tls, has_own_role })
     }
 
     /// The gRPC server of a pooler.

@@ -35,6 +35,9 @@ pub trait Pods: Send + Sync {
 
     /// True if the pooler of an instance's pod gets a role of its own.
     fn has_pooler_role(&self, name: &str) -> bool;
+
+    /// True if a pod was started without the certificate of the components.
+    fn is_plain(&self, name: &str) -> bool;
 }
 
 /// The pod behind the host name of a pooler.

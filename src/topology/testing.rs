@@ -60,6 +60,10 @@ pub async fn serve(methods: Router) -> Pooler {
 struct Running;
 
 impl Pods for Running {
+    fn is_plain(&self, _: &str) -> bool {
+        false
+    }
+
     fn has_pooler_role(&self, _: &str) -> bool {
         false
     }

@@ -164,6 +164,10 @@ fn access(address: &str, credentials: Option<ClientCredentials>) -> Access {
 struct Local;
 
 impl Pods for Local {
+    fn is_plain(&self, _: &str) -> bool {
+        false
+    }
+
     fn has_pooler_role(&self, _: &str) -> bool {
         false
     }

@@ -67,7 +67,7 @@ pub fn with_former_values(stored: Json<'_>) -> Option<Value> {
         return None;
     }
     let cluster = Document::<MultigresCluster>::decode(stored, Strictness::Server).ok()?.object;
-    let patch = migration::is_unmigrated(&cluster).then(|| migration::former_values(&cluster.spec))?;
+    let patch = migration::is_unmigrated(&cluster).then(|| migration::former_values(&cluster))?;
     let mut object = stored.value().ok()?;
     json_patch::merge(object.get_mut("spec")?, &patch);
     Some(object)

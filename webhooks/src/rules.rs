@@ -175,7 +175,7 @@ pub const RULES: &[Rule] = &[
     adoption::U10,
     backups::U11,
     quorum::U13,
-    immutable::U14,
+    internal_tls::U14,
     etcd_version::U15,
     default_database::U16,
     units::U18,

@@ -8,7 +8,9 @@ use super::default_values;
 use super::gateway::{gateway, reads_port};
 use super::observability::pod_observability;
 use super::placement::placement;
-use super::topology::{CellEtcd, cell_etcds, cell_root, global_topology, internal_tls, managed_etcd};
+use super::topology::{
+    CellEtcd, cell_etcds, cell_root, etcd_tls, global_topology, internal_tls, managed_etcd,
+};
 use super::units::{UnitSource, in_root, is_own_root_empty, own_database, reader_cells, units};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
@@ -92,6 +94,7 @@ pub(super) struct ChildResolver<'a> {
     pub namespace: String,
     pub spec: &'a MultigresClusterSpec,
     pub global_topology: TopologyReference,
+    etcd_tls: Option<LocalObjectReference>,
     pub pods: PodSettings,
     pub paused: bool,
 }
@@ -104,6 +107,7 @@ impl<'a> ChildResolver<'a> {
             namespace: cluster.namespace().unwrap_or_default(),
             spec,
             global_topology: global_topology(cluster),
+            etcd_tls: etcd_tls(cluster),
             pods: PodSettings {
                 image_pull_secrets: spec.image_pull_secrets.clone(),
                 image_pull_policy: spec.image_pull_policy,
@@ -153,8 +157,11 @@ impl<'a> ChildResolver<'a> {
             service_account_name: template.service_account_name,
             pods: PodSettings {
                 replace_lost_members: self.spec.replaces_lost_members(),
+                internal_tls_secret_ref: self.etcd_tls.clone(),
                 ..self.pods.clone()
             },
+            // The final value. The cluster's controller sets the field while components lack TLS.
+            accepts_plain_text: false,
             paused: self.paused,
         };
         TopoServer {
@@ -221,12 +228,16 @@ impl<'a> ChildResolver<'a> {
         let readers = reader_cells(self.spec, unit);
         let nearest = readers.iter().find(|cell| **cell == template.name).or(readers.first());
         let has_reads = reads_port(&multi_gateway.service).is_some();
+        let topology = self.cell_topology(template, names.as_ref());
+        let has_own_certificate =
+            self.etcd_tls.as_ref().is_some_and(|own| self.global_topology.tls == Some(TopologyTls::of(own)));
         let spec = MultiCellSpec {
             cluster: self.name.clone(),
             cell: template.name.clone(),
             unit: unit.map(|source| Box::new(source.unit.clone())),
             global_topology: in_root(&self.global_topology, names.as_ref()),
-            topology: self.cell_topology(template, names.as_ref()),
+            plain_topology: has_own_certificate && topology.client_certificate().is_none(),
+            topology,
             multi_gateway,
             readers_cell: nearest.filter(|_| has_reads).map(|cell| (*cell).to_owned()),
             placement: template.spec.placement.clone(),
@@ -252,11 +263,7 @@ impl<'a> ChildResolver<'a> {
             return TopologyReference { root_path, ..global };
         }
         let address = address::of_etcd(&names::Etcd::of(&self.name, Some(&template.name)), &self.namespace);
-        TopologyReference {
-            address,
-            root_path,
-            tls: self.pods.internal_tls_secret_ref.as_ref().map(TopologyTls::of),
-        }
+        TopologyReference { address, root_path, tls: self.etcd_tls.as_ref().map(TopologyTls::of) }
     }
 
     pub fn retention(&self) -> RetentionPolicy {

@@ -4,15 +4,39 @@ use std::collections::BTreeSet;
 
 use kube::ResourceExt;
 
+use super::section_is_managed;
 use crate::address::Endpoint;
+use crate::kind::ChildKind;
 use crate::v1alpha1::*;
 use crate::{address, defaults, names};
 
 /// The Secret with the certificate that the components of a cluster present to each other. None if they do not use
 /// TLS.
 pub fn internal_tls(cluster: &MultigresCluster) -> Option<LocalObjectReference> {
-    let is_on = cluster.spec.tls.is_some_and(|tls| tls.internal == Some(true));
+    let is_on = cluster.spec.tls.and_then(|tls| tls.internal).unwrap_or(true);
     is_on.then(|| LocalObjectReference { name: names::internal_tls(&cluster.name_any()) })
+}
+
+/// The same for the cluster's own etcds, which keep the certificate when they are released. They have none beside an
+/// external global etcd, because a component has one certificate for all etcds.
+pub fn etcd_tls(cluster: &MultigresCluster) -> Option<LocalObjectReference> {
+    internal_tls(cluster).filter(|_| foreign_address(cluster).is_none())
+}
+
+/// A section whose children the operator cannot take to TLS, because it does not manage them. No component needs the admin.
+pub fn unmanaged_peer(cluster: &MultigresCluster) -> Option<ChildKind> {
+    let own_etcd = foreign_address(cluster).is_none().then_some(ChildKind::TopoServer);
+    let mut kinds =
+        own_etcd.into_iter().chain([ChildKind::MultiOrch, ChildKind::MultiCell, ChildKind::MultiShard]);
+    kinds.find(|kind| !section_is_managed(&cluster.spec, *kind))
+}
+
+/// The address of the global etcd, unless that is the cluster's own.
+fn foreign_address(cluster: &MultigresCluster) -> Option<&str> {
+    let address = cluster.spec.global_topo_server.external.as_ref()?.address.as_deref()?;
+    let is_own =
+        address::is_managed_etcd(address, &cluster.name_any(), &cluster.namespace().unwrap_or_default());
+    (!is_own).then_some(address)
 }
 
 /// The global topology, as the cluster's pods get it. The address of a managed etcd always has the same form, so that
@@ -20,17 +44,12 @@ pub fn internal_tls(cluster: &MultigresCluster) -> Option<LocalObjectReference> 
 pub fn global_topology(cluster: &MultigresCluster) -> TopologyReference {
     let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
     let topology = &cluster.spec.global_topo_server;
-    let external = topology.external.as_ref();
-    let foreign = external
-        .and_then(|external| external.address.clone())
-        .filter(|address| !address::is_managed_etcd(address, &name, &namespace));
-    let written = external.and_then(|external| external.tls.clone());
-    // The etcd that the operator created keeps its certificate when it is released.
-    let own = if foreign.is_none() { internal_tls(cluster) } else { None };
+    let written = topology.external.as_ref().and_then(|external| external.tls.clone());
     TopologyReference {
-        address: foreign.unwrap_or_else(|| address::managed_etcd(&name, &namespace)),
+        address: foreign_address(cluster)
+            .map_or_else(|| address::managed_etcd(&name, &namespace), str::to_owned),
         root_path: topology.root_path.clone(),
-        tls: written.or_else(|| own.as_ref().map(TopologyTls::of)),
+        tls: written.or_else(|| etcd_tls(cluster).as_ref().map(TopologyTls::of)),
     }
 }
 
@@ -38,8 +57,7 @@ pub fn global_topology(cluster: &MultigresCluster) -> TopologyReference {
 pub fn global_endpoints(cluster: &MultigresCluster) -> BTreeSet<Endpoint> {
     let (name, namespace) = (cluster.name_any(), cluster.namespace().unwrap_or_default());
     let topology = &cluster.spec.global_topo_server;
-    let external = topology.external.as_ref().and_then(|external| external.address.as_deref());
-    if let Some(address) = external.filter(|address| !address::is_managed_etcd(address, &name, &namespace)) {
+    if let Some(address) = foreign_address(cluster) {
         return address::endpoints(address, &namespace);
     }
     let replicas = topology.managed_spec.as_ref().and_then(|template| template.replicas);

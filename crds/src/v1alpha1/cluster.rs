@@ -251,7 +251,7 @@ impl MultigresClusterSpec {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterTls {
     /// Requires mutual TLS between the components, the managed etcd and the operator, which issues and renews the
-    /// certificate. Default: false. Cannot be changed with a managed etcd, or once there is data.
+    /// certificate. Default: true. Turning it on replaces all pods. It cannot be turned off afterwards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub internal: Option<bool>,
 }

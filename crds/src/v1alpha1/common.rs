@@ -124,3 +124,10 @@ pub struct TopologyReference {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TopologyTls>,
 }
+
+impl TopologyReference {
+    /// The Secret with the certificate that components present to this etcd. Without one, they connect in plain text.
+    pub fn client_certificate(&self) -> Option<&LocalObjectReference> {
+        self.tls.as_ref()?.client_cert_secret_ref.as_ref()
+    }
+}

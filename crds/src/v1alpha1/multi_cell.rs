@@ -53,6 +53,9 @@ pub struct MultiCellSpec {
     pub global_topology: TopologyReference,
     /// The topology of this cell, on the global etcd or on its own.
     pub topology: TopologyReference,
+    /// True if the etcd of `topology` has no TLS, although that of `globalTopology` has.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub plain_topology: bool,
     /// The gateway, through which PostgreSQL clients connect.
     pub multi_gateway: Gateway,
     /// The cell whose `readOnly` pools the port for reads prefers. Without it, the gateway does not see such pools.

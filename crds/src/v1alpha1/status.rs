@@ -144,9 +144,22 @@ pub struct MultigresClusterStatus {
     /// The rollout that follows an upgrade of the operator. Absent once it has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<UpgradeStatus>,
+    /// The stage of a cluster whose components do not all demand TLS. Absent once they do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub internal_tls: Option<TlsStage>,
     /// Format in which the operator stores the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<i32>,
+}
+
+/// The stages in which the components of a cluster get TLS, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
+pub enum TlsStage {
+    Off,
+    Etcd,
+    Instances,
+    Closing,
 }
 
 /// The facts about a cluster that `kubectl get` shows.

@@ -74,6 +74,10 @@ pub struct TopoServerSpec {
     /// Settings that all pods of the cluster share.
     #[serde(default)]
     pub pods: PodSettings,
+    /// With `pods.internalTlsSecretRef`: also accepts plain text. An etcd that has run without TLS needs this until
+    /// `status.readyForTls` is true, and its clients have the certificate.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_plain_text: bool,
     /// While true, the operator writes nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
@@ -88,6 +92,11 @@ impl TopoServerSpec {
     /// Labels of the etcd's objects.
     pub fn labels(&self) -> Labels {
         Labels::of_etcd(&self.cluster, self.cell.as_deref())
+    }
+
+    /// The Secret with the certificate, if the members accept only clients that have it.
+    pub fn demanded_certificate(&self) -> Option<&LocalObjectReference> {
+        self.pods.internal_tls_secret_ref.as_ref().filter(|_| !self.accepts_plain_text)
     }
 
     /// The kind whose section of the cluster decides if this etcd is managed.
@@ -114,6 +123,9 @@ pub struct TopoServerStatus {
     /// True once all members have started. From then on, a member whose volume is empty must be replaced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub formed: bool,
+    /// With `spec.acceptsPlainText`: true once each member also accepts TLS, and the others know its address for that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ready_for_tls: bool,
     /// Number of pods up to the last member with a vote, when etcd last answered. It follows `spec.replicas`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]

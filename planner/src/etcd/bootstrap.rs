@@ -29,17 +29,14 @@ impl Bootstrap {
     /// `members` is the member list of the cluster. If it is unknown, no member may join. The settings contain all
     /// of its URLs, because etcd compares both lists.
     pub fn formed(peers: &[Peer], members: Option<&[EtcdMember]>) -> Self {
-        let entry = |peer: &Peer| members.map(|members| peer.entry(members));
-        let listed = peers.iter().filter_map(|peer| match entry(peer) {
-            None => Some((absent(&peer.name), peer.url.as_str())),
-            Some(entry) => entry.map(|entry| {
-                let joins = entry.learner && !entry.started;
-                let name = if joins { peer.name.clone() } else { absent(&peer.name) };
-                (name, peer.url.as_str())
-            }),
+        let listed = peers.iter().flat_map(|peer| {
+            let Some(members) = members else { return vec![(absent(&peer.name), peer.url.as_str())] };
+            let Some(entry) = peer.entry(members) else { return Vec::new() };
+            let name = if entry.learner && !entry.started { peer.name.clone() } else { absent(&peer.name) };
+            entry.peer_urls.iter().map(|url| (name.clone(), url.as_str())).collect()
         });
-        let is_peer = |member: &&EtcdMember| peers.iter().any(|peer| member.peer_urls.contains(&peer.url));
-        let others = members.unwrap_or_default().iter().filter(|member| !is_peer(member));
+        let others =
+            members.unwrap_or_default().iter().filter(|member| !peers.iter().any(|peer| peer.is(member)));
         let others = others.flat_map(|member| {
             member.peer_urls.iter().map(move |url| (absent(&format!("{:x}", member.id)), url.as_str()))
         });
@@ -101,6 +98,9 @@ mod tests {
         assert_eq!(cluster(Some(&joins)), closed, "it has joined");
         // It was removed and not added again.
         assert_eq!(cluster(Some(&[member(1, "a", true)])), "no:a=http://a");
+        let peer_urls = ["http://a", "https://a"].map(str::to_owned).into();
+        let gets_tls = [EtcdMember { peer_urls, ..member(1, "a", true) }];
+        assert_eq!(cluster(Some(&gets_tls)), "no:a=http://a,no:a=https://a");
         let other = [member(1, "a", true), member(2, "b", true), member(10, "x", true)];
         assert_eq!(cluster(Some(&other)), format!("{closed},no:a=http://x"));
     }

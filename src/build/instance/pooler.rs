@@ -13,7 +13,7 @@ use super::{
     bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pgbackrest,
     pooler_role, recovery, reload, spare_keys, user_name,
 };
-use crate::build::container::{ComponentContainer, container, env, http_get, port};
+use crate::build::container::{ComponentContainer, NO_PROFILER, container, env, http_get, port};
 use crate::build::digest::digest;
 use crate::build::observability::{with_metrics, with_pgctld_metrics};
 use crate::build::pod::{Pod, annotate};
@@ -128,6 +128,7 @@ impl<'a> Pooler<'a> {
             "server".to_owned(),
             format!("--pooler-dir={POOLER_DIR}"),
             format!("--http-port={PGCTLD_HTTP}"),
+            NO_PROFILER.to_owned(),
             format!("--grpc-port={PGCTLD_GRPC}"),
             format!("--pg-port={POSTGRES}"),
             format!("--pg-database={}", self.shard.database),

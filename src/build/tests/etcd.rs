@@ -21,7 +21,7 @@ fn etcd_with_settings() -> (Container, StringMap) {
 fn etcd_members_find_each_other_by_dns_name() {
     let (etcd, settings) = &etcd_with_settings();
     let member = |pod: &str| {
-        format!("http://{pod}.example-multigres-cluster-etcd-peer.multigres.svc.cluster.local:2380")
+        format!("https://{pod}.example-multigres-cluster-etcd-peer.multigres.svc.cluster.local:2380")
     };
     let members: Vec<String> = (0..3)
         .map(|ordinal| format!("example-multigres-cluster-etcd-{ordinal}"))

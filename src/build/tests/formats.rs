@@ -9,11 +9,11 @@ use crate::build::digest::digest;
 
 /// The digest of each kind's pod templates, and the first format that has them. Never change a digest alone.
 const TEMPLATES: [(ChildKind, i32, &str); 5] = [
-    (ChildKind::TopoServer, 9, "7cf58afb7154c7f7"),
-    (ChildKind::MultiAdmin, 6, "72776f964af6a1ca"),
-    (ChildKind::MultiOrch, 9, "692ad7647433fc26"),
-    (ChildKind::MultiCell, 7, "086177ef494f3b0d"),
-    (ChildKind::MultiShard, 9, "c5e66c2981a7c105"),
+    (ChildKind::TopoServer, 10, "7cf58afb7154c7f7"),
+    (ChildKind::MultiAdmin, 10, "72776f964af6a1ca"),
+    (ChildKind::MultiOrch, 10, "692ad7647433fc26"),
+    (ChildKind::MultiCell, 10, "086177ef494f3b0d"),
+    (ChildKind::MultiShard, 10, "c5e66c2981a7c105"),
 ];
 /// The same for the resolved specs.
 const RESOLVED: (i32, &str) = (10, "c172074b3e6a1a1d");

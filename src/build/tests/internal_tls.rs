@@ -30,15 +30,15 @@ fn of_components(manifests: &[Manifest]) -> Vec<PodTemplateSpec> {
 }
 
 #[test]
-fn manifests_are_unchanged_without_internal_tls() {
-    for internal in [None, Some(false)] {
+fn internal_tls_is_the_default() {
+    for internal in [None, Some(true)] {
         assert_eq!(yaml(&with(internal)), yaml(&rendered(&sample())), "{internal:?}");
     }
 }
 
 #[test]
 fn golden_internal_tls() {
-    let (before, after) = (rendered(&sample()), with(Some(true)));
+    let (before, after) = (with(Some(false)), rendered(&sample()));
     assert_eq!(before.len(), after.len());
     let changes = before.iter().zip(&after).map(|(before, after)| {
         assert_eq!(before.key(), after.key());

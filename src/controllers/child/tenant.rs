@@ -127,6 +127,11 @@ impl Pods for NamespacePods {
         Some((pod.labels.get(labels::CLUSTER)?.to_string(), pod.instance?.ip))
     }
 
+    fn is_plain(&self, name: &str) -> bool {
+        let pod = self.objects.get(&ObjectKey::new("Pod", &self.namespace, name));
+        pod.and_then(|pod| pod.instance).is_some_and(|instance| instance.is_plain)
+    }
+
     fn has_pooler_role(&self, name: &str) -> bool {
         let pod = self.objects.get(&ObjectKey::new("Pod", &self.namespace, name));
         pod.is_some_and(|pod| pod.has_label(labels::POOLER_ROLE, "true"))

@@ -25,7 +25,7 @@ pub async fn access(
     let tls = topology.tls.as_ref();
     // Without a client certificate, the components use plain text, even if a CA is configured. So the operator does
     // too.
-    let Some(client) = tls.and_then(|tls| tls.client_cert_secret_ref.as_ref()) else {
+    let Some(client) = topology.client_certificate() else {
         return Ok(cx.topology.access(tenant, topology, None));
     };
     let authority = tls.and_then(|tls| tls.ca_secret_ref.as_ref());

@@ -97,9 +97,13 @@ pub async fn catch_up(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> 
     Ok(())
 }
 
-/// Gives the claims of a StatefulSet the labels that the user has added to it, because its claim templates cannot change.
+/// Gives the claims of a StatefulSet the labels that the user has added to it, and that of TLS, because its claim templates
+/// cannot change.
 pub async fn label_claims(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> {
-    let wanted = manifest.custom_labels();
+    let mut wanted = manifest.custom_labels();
+    let of_templates =
+        manifest.claim_templates().into_iter().flat_map(|template| template.metadata.labels).flatten();
+    wanted.extend(of_templates.filter(|(key, _)| key == labels::INTERNAL_TLS));
     if wanted.is_empty() {
         return Ok(());
     }

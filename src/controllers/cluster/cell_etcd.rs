@@ -9,7 +9,7 @@ use multigres_crds::v1alpha1::{MultiCell, MultiCellSpec, MultigresCluster};
 use multigres_crds::{address, labels, names, resolve};
 use multigres_planner::Reason;
 
-use super::Context;
+use super::{Context, tls_rollout};
 use crate::controllers::child::topology;
 use crate::controllers::stateless::registered_in;
 use crate::status::Trouble;
@@ -43,6 +43,6 @@ pub async fn prepare(cluster: &MultigresCluster, cx: &Context, cell: &str) -> Re
     }
     let address =
         address::of_etcd(&names::Etcd::of(&cluster.name_any(), Some(cell)), cluster.namespace_str());
-    let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
+    let global = topology::access(cx, cluster, &tls_rollout::global_topology(cluster)).await?;
     topology::written(global.forget_etcd(&address).await)
 }

@@ -3,13 +3,13 @@
 //! Components read the certificate only when they start, so their controllers replace the pods after each renewal.
 //! A new authority signs certificates only after all pods were started with a Secret that contains this authority.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use kube::ResourceExt;
 use multigres_certs::PeerSecrets;
 use multigres_crds::kind::{ChildKind, StoredObject};
-use multigres_crds::v1alpha1::{MultigresCluster, TopoServer};
-use multigres_crds::{labels, names, resolve, with_child_type};
+use multigres_crds::v1alpha1::{MultigresCluster, TopoServer, UpgradeStatus};
+use multigres_crds::{labels, migration, names, with_child_type};
 use multigres_planner::Reason;
 
 use super::Context;
@@ -20,17 +20,21 @@ use crate::observe::ObjectKey;
 use crate::status::Trouble;
 
 /// Ensures that a cluster that uses TLS internally has a valid certificate. Its pods need it to start.
-pub async fn ensure(cluster: &MultigresCluster, held: &[TopoServer], cx: &Context) -> Result<(), Trouble> {
-    if resolve::internal_tls(cluster).is_none() {
-        return Ok(());
-    }
+pub async fn ensure(
+    cluster: &MultigresCluster,
+    held: &[TopoServer],
+    upgrade: Option<&UpgradeStatus>,
+    cx: &Context,
+) -> Result<(), Trouble> {
     let owner = OwnerReference::to(cluster);
     let names = [names::internal_tls_authority, names::internal_tls].map(|name| name(&cluster.name_any()));
     let namespace = cluster.namespace_str();
     let keys = names.each_ref().map(|name| ObjectKey::new("Secret", namespace, name));
     let custom = cluster.spec.object_labels();
     let intervals = keys.each_ref().map(|key| certificates::interval(cx, &owner, key, &custom));
-    let peers = build::all_peers(cluster, held, &cx.environment);
+    let mut peers = build::all_peers(cluster, held, &cx.environment);
+    peers.timing.leaf =
+        peers.timing.leaf.min(migration::certificate_lifetime(upgrade).unwrap_or(Duration::MAX));
     let (now, time) = (cx.clock.moment(), SystemTime::from(cx.clock.now().0));
     let (known, checked) = cx.memory.with(cluster, |known| known.internal_tls.clone()).unzip();
     let known = known.unwrap_or_default();
@@ -40,7 +44,7 @@ pub async fn ensure(cluster: &MultigresCluster, held: &[TopoServer], cx: &Contex
     let oldest = certificate_in_use::oldest_instance(&cx.objects.labeled(namespace, "Pod", &of_cluster));
     let note = |secrets: &PeerSecrets| {
         if let Some(stored) = peers.expiry(&secrets.shared) {
-            let expiry = certificate_in_use::expiry(stored, oldest, cx.environment.internal_lifetime);
+            let expiry = certificate_in_use::expiry(stored, oldest, peers.timing.leaf);
             cx.memory.certificate_expiry.insert(&owner.uid, expiry);
         }
     };

@@ -11,14 +11,14 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::{Api, DeleteParams, ListParams};
 use kube::core::Selector;
+use multigres_crds::defaults;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster, SHARED_GATEWAYS, Truth, condition};
-use multigres_crds::{defaults, resolve};
 use multigres_planner::Reason;
 use multigres_webhooks::report::quote;
 
-use super::Context;
+use super::{Context, tls_rollout};
 use crate::api_error;
 use crate::controllers::child::topology;
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
@@ -181,7 +181,7 @@ async fn look(cluster: &MultigresCluster, cx: &Context, tenants: &Tenants) -> Re
 }
 
 async fn registered(cluster: &MultigresCluster, cx: &Context) -> Result<BTreeSet<String>, Trouble> {
-    let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
+    let global = topology::access(cx, cluster, &tls_rollout::global_topology(cluster)).await?;
     topology::written(global.registered_databases().await)
 }
 
@@ -190,7 +190,7 @@ async fn forget(
     cx: &Context,
     databases: &BTreeSet<String>,
 ) -> Result<(), Trouble> {
-    let global = topology::access(cx, cluster, &resolve::global_topology(cluster)).await?;
+    let global = topology::access(cx, cluster, &tls_rollout::global_topology(cluster)).await?;
     topology::written(global.forget_databases(databases).await)
 }
 

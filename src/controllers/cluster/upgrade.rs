@@ -31,7 +31,7 @@ pub async fn migrate(
     cluster: &MultigresCluster,
     cx: &Context,
 ) -> Option<(MultigresCluster, Option<Trouble>)> {
-    let values = migration::is_unmigrated(cluster).then(|| migration::former_values(&cluster.spec))?;
+    let values = migration::is_unmigrated(cluster).then(|| migration::former_values(cluster))?;
     if values == json!({}) {
         return None;
     }

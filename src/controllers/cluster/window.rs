@@ -149,7 +149,7 @@ fn may_wait(cluster: &MultigresCluster, policy: &ChangePolicy) -> bool {
 }
 
 /// The existing children with the changes that cannot wait and disrupt nothing, and those that are missing.
-fn meanwhile(cluster: &MultigresCluster, existing: &Children, wanted: &Children) -> Children {
+pub fn meanwhile(cluster: &MultigresCluster, existing: &Children, wanted: &Children) -> Children {
     let mut held = children_by!(K => existing_and_missing::<K>(cluster, existing, wanted));
     // Any part may be about to leave with the promise that its volumes stay. So `whenDeleted` is only lowered.
     let policy = resolve::retention(&cluster.spec);

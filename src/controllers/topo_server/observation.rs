@@ -5,7 +5,7 @@ use kube::ResourceExt;
 use multigres_crds::address;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{TopoServer, TopoServerStatus, TopologyReference, TopologyTls};
-use multigres_planner::etcd::{self, EtcdMember, MemberPlan, MemberPod, Peer, PodState};
+use multigres_planner::etcd::{self, EtcdMember, Listener, MemberPlan, MemberPod, Peer, PodState};
 
 use crate::build;
 use crate::controllers::child::{Context, pods, topology};
@@ -35,6 +35,8 @@ pub struct EtcdObservation {
     pub members: Option<i32>,
     /// Number of pods to run: the wanted ones, and those of members that are not removed yet.
     pub size: i32,
+    /// True if each member accepts TLS besides plain text, and has both URLs.
+    pub is_ready_for_tls: bool,
     /// The next step.
     pub plan: MemberPlan,
 }
@@ -48,6 +50,10 @@ pub struct SeenPod {
     pub state: PodState,
     /// True if the pod has an older template, and is not being deleted.
     pub is_outdated: bool,
+    /// True if the pod has the certificate of the components.
+    pub has_certificate: bool,
+    /// True if it demands TLS of the other members.
+    pub has_peer_tls: bool,
     /// True if the pod exists, and its etcd has either never run or has exited before.
     pub has_failed_to_start: bool,
 }
@@ -77,16 +83,29 @@ pub async fn observe(server: &TopoServer, cx: &Context) -> EtcdObservation {
     let outdated = set.filter(|set| set.workload.current && set.workload.is_outdated());
     let revision = outdated.and_then(|set| set.revision);
     // Members are replaced only once all of them have started.
-    let inspects =
-        revision.is_some() || was_formed && (size > wanted || needs_pods(ready, size, state.as_ref()));
+    let needs_both = server.spec.accepts_plain_text;
+    let has_other_urls = entries.iter().flatten().any(|entry| entry.peer_urls.len() > 1);
+    let inspects = revision.is_some()
+        || needs_both
+        || has_other_urls
+        || was_formed && (size > wanted || needs_pods(ready, size, state.as_ref()));
     let peers = build::peers(server, &cx.environment, size);
     let pods = if inspects { pods(server, cx, &peers, revision.as_deref()).await } else { Vec::new() };
     let formed = is_formed(was_formed, &pods, peers.len());
     let manages_members = formed && is_listed;
     let listed = state.as_ref().filter(|_| manages_members).map(|state| state.members.as_slice());
-    let plan = plan(&pods, wanted, listed);
+    let serving = pods.iter().filter(|pod| pod.state == PodState::Ready);
+    let listeners: Vec<_> =
+        serving.map(|pod| Listener { peer: &pod.peer, has_tls: pod.has_peer_tls }).collect();
+    let mut plan = plan(&pods, wanted, listed);
+    plan.step = plan.step.or_else(|| etcd::readdress(&listeners, listed?, needs_both));
+    let is_ready_for_tls = needs_both
+        && (listed.is_some() || cx.topology.is_absent())
+        && plan == MemberPlan::default()
+        && listeners.len() == peers.len()
+        && pods.iter().all(|pod| pod.has_certificate);
     let (members, size) = if formed { (members, size) } else { (None, wanted) };
-    EtcdObservation { ready, state, pods, formed, manages_members, members, size, plan }
+    EtcdObservation { ready, state, pods, formed, manages_members, members, size, is_ready_for_tls, plan }
 }
 
 /// The fields `formed`, `members` and `size` of an observation, before the pods are inspected. `entries` has etcd's entry
@@ -141,7 +160,7 @@ pub async fn access(cx: &Context, server: &TopoServer, namespace: &str) -> Resul
     let topology = TopologyReference {
         address: address::of_etcd(&server.spec.names(), namespace),
         root_path: String::new(),
-        tls: server.spec.pods.internal_tls_secret_ref.as_ref().map(TopologyTls::of),
+        tls: server.spec.demanded_certificate().map(TopologyTls::of),
     };
     topology::access(cx, server, &topology).await
 }
@@ -171,7 +190,20 @@ async fn pods(server: &TopoServer, cx: &Context, peers: &[Peer], revision: Optio
         let (uid, is_outdated) = (pod.and_then(ResourceExt::uid), pod.is_some_and(is_outdated));
         let has_failed_to_start = pod.is_some_and(has_failed_to_start);
         let node = pod.and_then(pods::node_of).cloned();
-        SeenPod { peer: peer.clone(), uid, node, state, is_outdated, has_failed_to_start }
+        let spec = pod.and_then(|pod| pod.spec.as_ref());
+        let mut volumes = spec.into_iter().flat_map(|spec| spec.volumes.iter().flatten());
+        let has_certificate = volumes.any(|volume| volume.name == build::internal_tls::VOLUME);
+        let has_peer_tls = spec.is_some_and(build::has_peer_tls);
+        SeenPod {
+            peer: peer.clone(),
+            uid,
+            node,
+            state,
+            is_outdated,
+            has_certificate,
+            has_peer_tls,
+            has_failed_to_start,
+        }
     };
     peers.iter().map(seen).collect()
 }

@@ -102,6 +102,9 @@ fn awaits(server: &TopoServer, seen: &EtcdObservation) -> Option<(Reason, String
         MemberAction::Change(MemberChange::Remove(_)) => "lost its volume and is being removed",
         MemberAction::Change(MemberChange::AddLearner(_)) => "is being added",
         MemberAction::Change(MemberChange::Promote(_)) => "is catching up",
+        MemberAction::Change(MemberChange::Readdress(..)) => {
+            return Some((Reason::IntroducingTls, format!("the address of member {pod} changes")));
+        }
         MemberAction::Restart => "is being started",
         // The StatefulSet shows the progress.
         MemberAction::Renew | MemberAction::Evict => return None,
@@ -125,7 +128,16 @@ mod tests {
     fn seen(states: [PodState; 3]) -> EtcdObservation {
         let pod = |(index, state): (usize, PodState)| {
             let peer = Peer { name: format!("m-{index}"), url: format!("http://m-{index}") };
-            SeenPod { peer, uid: None, node: None, state, is_outdated: false, has_failed_to_start: false }
+            SeenPod {
+                peer,
+                uid: None,
+                node: None,
+                state,
+                is_outdated: false,
+                has_certificate: true,
+                has_peer_tls: true,
+                has_failed_to_start: false,
+            }
         };
         let pods: Vec<_> = states.into_iter().enumerate().map(pod).collect();
         let ready = pods.iter().filter(|pod| pod.state == PodState::Ready).count();

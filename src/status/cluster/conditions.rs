@@ -67,6 +67,9 @@ pub(super) fn cluster_conditions(
     if let Some(shared) = view.troubles.iter().find(is_sharing) {
         conditions.push(ConditionState::new(SHARED_GATEWAYS, true, shared.reason, &shared.message));
     }
+    if let Some(message) = view.tls.as_ref().and_then(|tls| tls.message.as_ref()) {
+        conditions.push(ConditionState::new("AcceptsPlainText", true, Reason::IntroducingTls, message));
+    }
     conditions.extend(backed_up(children));
     let notice = |type_| {
         child_with(children, type_, "True")
@@ -184,7 +187,10 @@ fn progress(view: &ClusterView, children: &[ChildState<'_>]) -> Option<(Reason, 
     if let Some(child) = children.iter().find(|child| !child.current) {
         return Some((Reason::Reconciling, child.says("its current spec has not been reconciled yet")));
     }
-    let first = child_with(children, PROGRESSING, "True")?;
+    let Some(first) = child_with(children, PROGRESSING, "True") else {
+        let tls = view.tls.as_ref().filter(|tls| !tls.needs_person && !view.paused)?;
+        return Some((Reason::IntroducingTls, tls.message.clone()?));
+    };
     // A drain leaves several pods without a node, but it waits for the instances.
     let shards = children.iter().filter(|child| child.reference.kind == "MultiShard");
     let mut of_shards = shards.filter_map(|shard| child_with(slice::from_ref(shard), PROGRESSING, "True"));

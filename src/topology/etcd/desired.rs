@@ -49,11 +49,20 @@ const FILESYSTEM: WireFields = &[(1, Owned::Value)];
 const S3_BUCKET: WireFields =
     &[(1, Owned::Value), (2, Owned::Value), (3, Owned::Value), (4, Owned::Value), (5, Owned::Value)];
 
+/// Beginning of an address to which the components connect without TLS, although they have a certificate for etcd.
+pub const PLAIN: &str = "http://";
+
 /// The record of a cell.
 pub fn desired_cell(spec: &MultiCellSpec) -> Cell {
+    let scheme = if spec.plain_topology { PLAIN } else { "" };
     Cell {
         name: spec.cell.clone(),
-        server_addresses: spec.topology.address.split(',').map(str::to_owned).collect(),
+        server_addresses: spec
+            .topology
+            .address
+            .split(',')
+            .map(|address| format!("{scheme}{address}"))
+            .collect(),
         root: spec.topology.root_path.clone(),
     }
 }
@@ -187,6 +196,8 @@ mod tests {
     #[test]
     fn the_record_of_a_cell_has_every_endpoint() {
         assert_eq!(desired_cell(&cell("a:1,b:2")).server_addresses, ["a:1", "b:2"]);
+        let plain = MultiCellSpec { plain_topology: true, ..cell("a:1,b:2") };
+        assert_eq!(desired_cell(&plain).server_addresses, ["http://a:1", "http://b:2"]);
     }
 
     #[test]

@@ -45,6 +45,7 @@ impl Access {
             MemberChange::Remove(id) => etcd.remove_member(*id).await,
             MemberChange::AddLearner(url) => etcd.add_learner(url).await,
             MemberChange::Promote(id) => etcd.promote_member(*id).await,
+            MemberChange::Readdress(id, urls) => etcd.update_member(*id, urls.clone()).await,
         }
     }
 }

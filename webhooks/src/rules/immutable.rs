@@ -1,7 +1,5 @@
 //! Rules for fields that an update can change only before there is data.
 
-use multigres_crds::resolve::{internal_tls, topology_is_managed};
-
 use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
@@ -62,37 +60,6 @@ fn shards_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             }
         }
     });
-}
-
-rule!(
-    /// TLS between the components cannot be turned on or off once a database may have data, or with a managed etcd,
-    /// since a component speaks either TLS or plain text.
-    U14 = cluster: internal_tls_stays
-);
-
-fn internal_tls_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    const PATH: Path<'_> = Path::new("spec.tls.internal");
-    let Some(old) = cx.old.as_ref().filter(|old| old.knows(&PATH)) else { return };
-    let [new, before] = [&cx.new, old].map(|view| internal_tls(view.cluster).is_some());
-    if new == before {
-        return;
-    }
-    let (cause, remedy) = if !may_correct_cluster(cx) {
-        (
-            "components that already have it would not reach the others",
-            "restore the databases into a new cluster (restoreFrom)",
-        )
-    } else if topology_is_managed(old.spec()) || old.cell_etcds().next().is_some() {
-        (
-            "the members of etcd have stored their addresses",
-            "delete the cluster and its PVCs, which have no data, and create it again",
-        )
-    } else {
-        return;
-    };
-    let message =
-        format!("cannot be changed from {before} to {new}: {cause}; set it back to {before}, or {remedy}");
-    report.error(&PATH, Reason::Invalid, new, message);
 }
 
 rule!(
@@ -175,7 +142,7 @@ mod tests {
             ("U01", edit(GLOBAL, "/rootPath", json!("/other"))),
             ("U02", external("other:2379")),
             ("U04", edit(FULL, "/spec/tableGroups/0/partitioning/shards", json!(2))),
-            ("U14", edit("/spec", "/tls", json!({"internal": true}))),
+            ("U14", edit("/spec", "/tls", json!({"internal": false}))),
             ("U16", of_databases("/defaultDatabase", json!("full"))),
             ("U20", edit("/spec", "/assignedUserIds", json!(true))),
         ];
@@ -267,23 +234,6 @@ mod tests {
                 (vec![], assigned(json!(true)), changed),
                 (assigned(json!(true)), assigned(json!(null)), changed),
                 (assigned(json!(true)), vec![edit("/spec", "/paused", json!(true))], &[]),
-            ],
-        );
-    }
-
-    #[test]
-    fn internal_tls_cannot_change() {
-        let tls = |internal: bool| vec![edit("/spec", "/tls", json!({"internal": internal}))];
-        let none = || vec![edit("/spec", "/tls", json!(null))];
-        let changed: &[&str] = &["Invalid spec.tls.internal"];
-        update(
-            "U14",
-            &[
-                (vec![], tls(false), &[]),
-                (vec![], tls(true), changed),
-                (tls(true), tls(false), changed),
-                (tls(true), none(), changed),
-                (tls(true), vec![edit("/spec", "/paused", json!(true))], &[]),
             ],
         );
     }

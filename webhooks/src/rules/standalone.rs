@@ -5,7 +5,7 @@ mod tests;
 
 use kube::api::ObjectMeta;
 use multigres_crds::address;
-use multigres_crds::resolve::internal_tls;
+use multigres_crds::resolve::{etcd_tls, internal_tls};
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
@@ -65,7 +65,12 @@ fn check_key_range(path: &Path<'_>, range: &str, report: &mut Reporter<'_>) {
 fn certificate_of_the_cluster(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let name = cx.new.spec.cluster();
     let Some(cluster) = cx.lookup.cluster(cx.new.namespace, name) else { return };
-    let (wanted, written) = (internal_tls(&cluster), &cx.new.spec.pods().internal_tls_secret_ref);
+    let wanted = if matches!(cx.new.spec, ChildSpec::TopoServer(_)) {
+        etcd_tls(&cluster)
+    } else {
+        internal_tls(&cluster)
+    };
+    let written = &cx.new.spec.pods().internal_tls_secret_ref;
     if wanted == *written {
         return;
     }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use multigres_crds::defaults;
 use multigres_crds::labels::{self, Labels};
-use multigres_crds::resolve::{TableGroupSource, backup_location, internal_tls, pool_placement};
+use multigres_crds::resolve::{TableGroupSource, backup_location, etcd_tls, pool_placement};
 use multigres_crds::v1alpha1::{AccessMode, StringMap, VolumeClaimTemplate};
 
 use crate::document::path::Path;
@@ -137,7 +137,7 @@ fn difference(wanted: &VolumeClaimTemplate, there: &Claim) -> Option<String> {
 }
 
 rule!(
-    /// If an earlier etcd left volumes, the new one needs as many members and the same `tls.internal`, because the volumes
+    /// If an earlier etcd left volumes, the new one needs as many members, and TLS if that had it, because the volumes
     /// store the URLs of all members.
     C25 = cluster: volumes_of_etcd, child: volumes_of_etcd_of_child
 );
@@ -148,7 +148,9 @@ fn volumes_of_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let mut check = |path: &Path<'_>, cell: Option<&str>, replicas: i32| {
         let claims = cx.lookup.claims(namespace, &Labels::of_etcd(cluster, cell).selector()).or_empty();
         check_members(path, replicas, &claims, report);
-        check_tls(&INTERNAL_TLS, internal_tls(cx.new.cluster).is_some(), &claims, report);
+        if etcd_tls(cx.new.cluster).is_none() {
+            check_tls(&INTERNAL_TLS, false, &claims, report);
+        }
     };
     if manages_topology(&cx.new) && !cx.old.as_ref().is_some_and(manages_topology) {
         let spec = cx.new.spec().global_topo_server.managed_spec.as_ref();
@@ -167,7 +169,7 @@ fn volumes_of_etcd_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     if cx.old.is_none() {
         let claims = cx.lookup.claims(cx.new.namespace, &server.labels().selector()).or_empty();
         check_members(&REPLICAS, server.replicas, &claims, report);
-        let has_tls = server.pods.internal_tls_secret_ref.is_some();
+        let has_tls = server.demanded_certificate().is_some();
         check_tls(&INTERNAL_TLS_SECRET, has_tls, &claims, report);
     }
 }
@@ -183,10 +185,10 @@ fn check_tls(path: &Path<'_>, is_on: bool, claims: &[Claim], report: &mut Report
     if claims.is_empty() || is_on == was_on {
         return;
     }
-    let (before, switch) = if was_on { ("with", "on") } else { ("without", "off") };
+    let (before, step) = if was_on { ("with", "turn TLS on") } else { ("without", "set acceptsPlainText") };
     let names = names(claims);
     let message = format!(
-        "an earlier etcd {before} TLS left volumes ({names}), which store its URLs; turn TLS {switch}, or delete these volumes \
+        "an earlier etcd {before} TLS left volumes ({names}), which store its URLs; {step}, or delete these volumes \
          to start with an empty topology"
     );
     report.error(path, Reason::Forbidden, is_on, message);

@@ -1,7 +1,7 @@
 //! Rules for the location of the topology.
 
 use multigres_crds::address::{self, Endpoint};
-use multigres_crds::resolve::{self, internal_tls, topology_is_managed};
+use multigres_crds::resolve::{self, etcd_tls, topology_is_managed};
 use multigres_crds::v1alpha1::{CellTemplate, CellTopoServer, TopologyTls};
 
 use crate::document::path::{FieldPath, Path};
@@ -143,13 +143,13 @@ fn etcds_of_cells(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// Each component has one certificate for all etcds. So managed and external ones cannot be combined if either uses
-    /// TLS.
+    /// Each component has one certificate for all etcds. So managed ones cannot be combined with an external one that
+    /// uses TLS.
     C26 = cluster: one_certificate
 );
 
 fn one_certificate(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let own = internal_tls(cx.new.cluster);
+    let own = etcd_tls(cx.new.cluster);
     for etcd in cx.new.cell_etcds() {
         // Without a client certificate, the components use plain text.
         let presented =
@@ -171,8 +171,8 @@ fn one_certificate(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
     cx.new.each_cell(|path, cell| {
         let topology = cell.spec.topo_server.as_ref().and_then(|topology| topology.external.as_ref());
-        if let Some(external) = topology {
-            let message = "cannot be used with tls.internal: components present the same certificate to every etcd; remove it, \
+        if let Some(external) = topology.filter(|it| it.tls.as_ref().is_some_and(|tls| tls.client_cert_secret_ref.is_some())) {
+            let message = "cannot use TLS beside a managed etcd: components present the same certificate to every etcd; remove it, \
                            so that the cell uses the etcd of the cluster, or use managedSpec";
             let path = path.field("spec.topoServer.external");
             report.error(&path, Reason::Forbidden, &external.address, message);
@@ -303,7 +303,11 @@ mod tests {
     #[test]
     fn all_topologies_must_accept_the_same_certificate() {
         let tls = |internal: bool| edit("/spec", "/tls", json!({"internal": internal}));
-        let own = || of_cell(&json!({"address": "e:1", "rootPath": "/a"}));
+        let own = || {
+            of_cell(
+                &json!({"address": "e:1", "rootPath": "/a", "tls": {"clientCertSecretRef": {"name": "own"}}}),
+            )
+        };
         let with = |mut edits: Vec<Edit>, more: Edit| {
             edits.push(more);
             edits
@@ -321,7 +325,7 @@ mod tests {
                 (vec![managed(), tls(true)], &[]),
                 (vec![managed(), external(json!({"address": "g:1"}))], &[]),
                 (vec![managed(), external(json!({"address": released})), tls(true)], &[]),
-                (vec![managed(), external(json!({"address": "g:1"})), tls(true)], unreachable),
+                (vec![managed(), external(json!({"address": "g:1"})), tls(true)], &[]),
                 (
                     vec![
                         managed(),
@@ -329,7 +333,8 @@ mod tests {
                     ],
                     unreachable,
                 ),
-                (own(), &[]),
+                (of_cell(&json!({"address": "e:1", "rootPath": "/a"})), &[]),
+                (own(), refused),
                 (with(own(), tls(false)), &[]),
                 (with(own(), tls(true)), refused),
                 (with_tls(json!({"address": "g:1"})), &[]),

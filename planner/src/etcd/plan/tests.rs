@@ -227,7 +227,9 @@ impl World {
                 member.learner = false;
             }
             // etcd refuses.
-            MemberChange::AddLearner(_) | MemberChange::Promote(_) => assert_eq!(size, self.members.len()),
+            MemberChange::AddLearner(_) | MemberChange::Promote(_) | MemberChange::Readdress(..) => {
+                assert_eq!(size, self.members.len())
+            }
         }
         assert!(self.has_quorum(), "{change:?} has cost the quorum");
     }

@@ -8,8 +8,8 @@ use multigres_crds::v1alpha1::UpgradePhase::{
     AwaitingApproval, AwaitingTurn, AwaitingWindow, BackingUp, Blocked, RollingOut,
 };
 use multigres_crds::v1alpha1::{
-    AVAILABLE, Approval, ChangesStatus, MultigresCluster, PROGRESSING, SHARED_GATEWAYS, STALLED,
-    UpgradePhase, UpgradeStatus, condition,
+    AVAILABLE, Approval, ChangesStatus, MultigresCluster, MultigresClusterStatus, PROGRESSING,
+    SHARED_GATEWAYS, STALLED, UpgradePhase, UpgradeStatus, condition,
 };
 use multigres_crds::{migration, window};
 
@@ -42,8 +42,10 @@ pub fn before(
     let approved = recorded.is_some_and(|it| it.approved) || cluster.annotations().get(APPROVE) == Some(&id);
     let (phase, message) = if cluster.spec.paused == Some(true) {
         (Blocked, "The upgrade waits because the cluster is paused. Use kubectl multigres resume".to_owned())
-    } else if recorded.is_some_and(|recorded| !recorded.waits()) {
-        // The cache does not show the new specs of the children yet.
+    } else if recorded
+        .is_some_and(|it| !it.waits() || status.is_some_and(MultigresClusterStatus::is_getting_tls))
+    {
+        // The children get their new specs in the stages of TLS, or the cache does not show them yet.
         (RollingOut, String::new())
     } else if let Obstacle::Step(step) = obstacle {
         (Blocked, format!("The upgrade waits because {step}"))

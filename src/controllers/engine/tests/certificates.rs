@@ -1,4 +1,4 @@
-//! Tests of an engine with a cluster that uses TLS between its components.
+//! Tests of the certificate of the components.
 
 use std::time::SystemTime;
 
@@ -18,10 +18,19 @@ const DAY: Duration = Duration::from_hours(24);
 
 /// Creates the certificate of a cluster, which is due for renewal.
 pub fn create_certificate(server: &Server) {
-    let peers = internal_tls::peers("shop", "shop", &Environment::default());
-    let issued = SystemTime::now() - 200 * DAY;
+    create_certificate_of(server, "shop", "shop");
+}
+
+/// The same for any cluster, unless it has one.
+pub fn create_certificate_of(server: &Server, cluster: &str, namespace: &str) {
+    if server.get("secrets", namespace, &names::internal_tls(cluster)).is_some() {
+        return;
+    }
+    let peers = internal_tls::peers(cluster, namespace, &Environment::default());
+    let issued = SystemTime::now() - 4 * 365 * DAY;
     let secrets = peers.renew_apart(&PeerSecrets::default(), true, issued).unwrap();
-    for secret in internal_tls::secrets("shop", "shop", &multigres_crds::v1alpha1::StringMap::new(), secrets)
+    for secret in
+        internal_tls::secrets(cluster, namespace, &multigres_crds::v1alpha1::StringMap::new(), secrets)
     {
         server.create("secrets", secret.into_body());
     }
@@ -31,8 +40,7 @@ pub fn create_certificate(server: &Server) {
 async fn a_wrong_clock_affects_only_clusters_without_a_certificate() {
     for (exists, is_right) in [(true, true), (true, false), (false, true), (false, false)] {
         let server = Server::default();
-        let mut cluster = cluster("shop");
-        cluster["spec"]["tls"] = json!({"internal": true});
+        let cluster = cluster("shop");
         server.create("multigresclusters", cluster);
         if exists {
             create_certificate(&server);
@@ -59,8 +67,7 @@ async fn a_wrong_clock_affects_only_clusters_without_a_certificate() {
 #[tokio::test]
 async fn a_certificate_with_other_names_reaches_all_children_at_once() {
     let server = Server::default();
-    let mut cluster = cluster("shop");
-    cluster["spec"]["tls"] = json!({"internal": true});
+    let cluster = cluster("shop");
     server.create("multigresclusters", cluster);
     let children =
         [("toposervers", "shop-etcd"), ("multiadmins", "shop-admin"), ("multiorches", "shop-orch")];

@@ -132,6 +132,7 @@ async fn a_foreign_prefix_stops_backups_and_new_instances() {
     let mut cluster = cluster("shop");
     cluster["spec"]["backup"] = json!({"s3": {"bucket": "b", "region": "r"}});
     let shard: MultiShard = resolve::shards(&serde_json::from_value(cluster).unwrap()).next().unwrap();
+    super::certificates::create_certificate(&server);
     server.create("multishards", json!(shard));
     let name = shard.spec.names().name();
     let stored = || server.get("multishards", "shop", &name).unwrap();

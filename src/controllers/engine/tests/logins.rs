@@ -116,6 +116,7 @@ fn apply(server: &Server, groups: &[&str]) -> Vec<MultiShard> {
                 (stored["metadata"]["generation"].as_i64().unwrap() + 1).into();
             object = stored;
         }
+        super::certificates::create_certificate_of(server, &shard.spec.cluster, NAMESPACE);
         server.create("multishards", object);
     }
     shards

@@ -30,6 +30,7 @@ impl From<Fixed> for Topology {
 
 /// Creates the pods and a volume of a shard. Returns their roles.
 pub fn create_instances(server: &Server, shard: &MultiShard, status: &Value) -> Roles {
+    super::certificates::create_certificate(server);
     let (names, pool) = (shard.spec.names(), &shard.spec.pools[0].name);
     let mut own = json!({labels::POOL: pool});
     for (key, value) in &Labels::of_shard(&names).selector() {

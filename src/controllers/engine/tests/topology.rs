@@ -73,6 +73,7 @@ fn create_shard_without_password(server: &Server) -> MultiShard {
     let cluster = serde_json::from_value(cluster("shop")).unwrap();
     let mut shard = resolve::children(&cluster).shards.remove(0);
     shard.status = Some(MultiShardStatus { serving_writes: Truth::True, ..MultiShardStatus::default() });
+    create_certificate(&server);
     server.create("multishards", json!(shard));
     server.create(
         "persistentvolumeclaims",
@@ -147,6 +148,7 @@ async fn the_exporter_gets_a_role_with_the_password_of_its_secret() {
     let mut cluster = cluster("shop");
     cluster["spec"]["databases"]["templates"][0]["spec"]["postgresExporter"] = json!({"enabled": true});
     let shard = resolve::children(&serde_json::from_value(cluster).unwrap()).shards.remove(0);
+    create_certificate(&server);
     server.create("multishards", json!(shard));
     let primary = WithoutRoles::default();
     let created = || {

@@ -199,8 +199,8 @@ fn the_rules_of_clusters_apply_to_updates_of_children() {
 
 #[test]
 fn internal_tls_of_a_child_must_match_the_cluster() {
-    let [off, mut on] = [(); 2].map(|()| reviews::cluster());
-    on.spec.tls = Some(ClusterTls { internal: Some(true) });
+    let [mut off, on] = [(); 2].map(|()| reviews::cluster());
+    off.spec.tls = Some(ClusterTls { internal: Some(false) });
     for (made_of, there, expected) in [
         (&off, &off, &[][..]),
         (&on, &on, &[]),

@@ -169,8 +169,8 @@ fn internal_tls_must_match_the_retained_volumes() {
     };
     let secret = || json!({ "internalTlsSecretRef": { "name": "s" } });
     for (had_tls, fits, differs, child) in [
-        (false, [small(), of(false)], of(true), child(secret())),
-        (true, [of(true), of(true)], small(), child(json!({}))),
+        (false, [small(), of(false)], None, child(secret())),
+        (true, [small(), of(true)], Some(of(false)), child(json!({}))),
     ] {
         let mut volumes = etcd_volumes(&[0, 1, 2]);
         if let Claims(Known::Yes(claims)) = &mut volumes {
@@ -181,8 +181,10 @@ fn internal_tls_must_match_the_retained_volumes() {
         for cluster in fits {
             assert!(found("C25", &cluster, None, &volumes).is_empty(), "{cluster}");
         }
-        assert_eq!(found("C25", &differs, None, &volumes), ["Forbidden spec.tls.internal"]);
-        assert!(found("C25", &differs, None, &etcd_volumes(&[])).is_empty());
+        if let Some(differs) = differs {
+            assert_eq!(found("C25", &differs, None, &volumes), ["Forbidden spec.tls.internal"]);
+            assert!(found("C25", &differs, None, &etcd_volumes(&[])).is_empty());
+        }
         let found = RuleSet::of([&C25]).of_child::<TopoServer>(&decode_child(child), None, &volumes);
         let fields: Vec<&str> = found.errors.iter().map(|error| error.located.cause.field.as_str()).collect();
         assert_eq!(fields, ["spec.pods.internalTlsSecretRef"]);
