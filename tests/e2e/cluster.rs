@@ -13,6 +13,7 @@ use multigres_crds::v1alpha1::{
 use testbed::{Kubectl, Node};
 use tokio::time::{sleep, timeout};
 
+use crate::components::Components;
 use crate::connection::Connection;
 use crate::consensus::Consensus;
 use crate::journal::{Gateway, Journal};
@@ -67,6 +68,7 @@ pub struct Cluster {
     pub journal: Journal,
     /// Time from the first `kubectl apply` to the first write.
     pub first_write: Duration,
+    pub components: Components,
     client: Client,
     kubectl: Kubectl,
 }
@@ -127,7 +129,17 @@ impl Cluster {
         let password = password.context("the connection Secret has no password")?;
         let journal = Journal::start(adjust(Gateway::new(port, manifest.database, password))?);
         let first_write = Duration::ZERO;
-        let cluster = Self { manifest, report: report.clone(), watch, journal, first_write, client, kubectl };
+        let components = Components::of(node, manifest.namespace);
+        let cluster = Self {
+            manifest,
+            report: report.clone(),
+            watch,
+            journal,
+            first_write,
+            components,
+            client,
+            kubectl,
+        };
         let serves = async {
             cluster.until("servingWrites is True", |seen| seen.database().serving_writes == Truth::True).await
         };
@@ -338,8 +350,7 @@ impl Cluster {
         }
     }
 
-    /// Waits until the status says that everything matches the spec. Unlike [`Self::settled`], this works with internal
-    /// TLS, where the admin server answers only within its pod.
+    /// Waits until the status says that everything matches the spec.
     pub async fn ready(&self) -> anyhow::Result<Seen> {
         self.until("the cluster is Ready", Seen::is_settled).await
     }

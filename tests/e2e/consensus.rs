@@ -1,11 +1,22 @@
-//! Roles from the poolers' own status, read through the admin server. The status of the cluster is compared with
-//! them.
+//! Roles from the poolers' own status. The status of the cluster is compared with them.
 
-use kube::Client;
-use kube::api::{GetParams, Request};
-use serde_json::Value;
+use std::time::Duration;
+
+use futures::future::join_all;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
+use kube::api::ListParams;
+use multigres_crds::labels;
+use multigres_operator::build::ports::POOLER_GRPC;
+use multigres_operator::topology::proto::multigres::{Id, ShardRule, StatusResponse};
+use tokio::time::timeout;
 
 use crate::cluster::{Cluster, Manifest};
+use crate::components::Components;
+
+const STATUS: &str = "/multipoolermanager.MultiPoolerManager/Status";
+/// Time after which a pooler counts as silent.
+const SILENCE: Duration = Duration::from_secs(10);
 
 /// The newest rule that a pooler knows.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -21,52 +32,46 @@ pub struct Consensus {
 impl Consensus {
     /// Asks every pooler of the database. Poolers that do not answer are omitted.
     pub async fn ask(cluster: &Cluster) -> anyhow::Result<Self> {
-        Self::of_database(cluster.client(), &cluster.manifest).await
+        Self::of_database(&cluster.components, &cluster.manifest).await
     }
 
-    /// Asks every pooler of a database that has no client.
-    pub async fn of_database(client: &Client, manifest: &Manifest) -> anyhow::Result<Self> {
-        let mut answer = admin(client, manifest, "poolers").await?;
-        let mut poolers = answer["poolers"].as_array_mut().map_or_default(std::mem::take);
-        poolers.retain(|pooler| pooler["shard_key"]["database"] == manifest.database);
-        let mut newest = Self::default();
-        for pooler in &poolers {
-            let id = &pooler["id"];
-            let (cell, name) =
-                (id["cell"].as_str().unwrap_or_default(), id["name"].as_str().unwrap_or_default());
-            let status = admin(client, manifest, &format!("poolers/{cell}/{name}/status")).await;
-            let Ok(status) = status else { continue };
-            let known = Self::of(&status["consensus_status"]["current_position"]["rule"], &poolers);
-            if known.number > newest.number {
-                newest = known;
+    /// Asks every pooler of a database that has no client. If it has several shards, this asks that of the cluster's own root.
+    pub async fn of_database(components: &Components, manifest: &Manifest) -> anyhow::Result<Self> {
+        let selector = format!("{},{}", manifest.selector(), labels::POOL);
+        let mut pods = components.pods.list(&ListParams::default().labels(&selector)).await?.items;
+        if !pods.iter().all(is_of_unit) {
+            pods.retain(|pod| !is_of_unit(pod));
+        }
+        let rules = join_all(pods.iter().map(|pod| rule_of(components, pod))).await;
+        let known = rules.into_iter().flatten().map(|rule| {
+            let number = rule.rule_number.unwrap_or_default();
+            Self {
+                number: (number.coordinator_term, number.leader_subterm),
+                leader: pods
+                    .iter()
+                    .find(|pod| rule.leader_id.as_ref().is_some_and(|id| has_id(pod, id)))
+                    .map(ResourceExt::name_any),
+                members: rule.cohort_members.len(),
             }
-        }
-        Ok(newest)
-    }
-
-    fn of(rule: &Value, poolers: &[Value]) -> Self {
-        let number = |key: &str| rule["rule_number"][key].as_str().and_then(|number| number.parse().ok());
-        let leader = poolers.iter().find(|pooler| pooler["id"] == rule["leader_id"]);
-        let pod = |pooler: &Value| pooler["hostname"].as_str()?.split('.').next().map(str::to_owned);
-        Self {
-            number: (number("coordinator_term").unwrap_or(0), number("leader_subterm").unwrap_or(0)),
-            leader: leader.and_then(pod),
-            members: rule["cohort_members"].as_array().map_or(0, Vec::len),
-        }
+        });
+        Ok(known.max_by_key(|known| known.number).unwrap_or_default())
     }
 }
 
-/// Response of the admin server for a path.
-pub async fn admin_response(cluster: &Cluster, path: &str) -> anyhow::Result<Value> {
-    admin(cluster.client(), &cluster.manifest, path).await
+fn is_of_unit(pod: &Pod) -> bool {
+    pod.labels().contains_key(labels::UNIT)
 }
 
-async fn admin(client: &Client, manifest: &Manifest, path: &str) -> anyhow::Result<Value> {
-    let (namespace, name) = (manifest.namespace, manifest.cluster);
-    let service = format!("/api/v1/namespaces/{namespace}/services/{name}-admin:http/proxy/api/v1");
-    let (parent, last) = match path.rsplit_once('/') {
-        Some((between, last)) => (format!("{service}/{between}"), last),
-        None => (service, path),
-    };
-    Ok(client.request(Request::new(parent).get(last, &GetParams::default())?).await?)
+async fn rule_of(components: &Components, pod: &Pod) -> Option<ShardRule> {
+    let status: StatusResponse =
+        timeout(SILENCE, components.call(pod, POOLER_GRPC, STATUS, ())).await.ok()?.ok()?;
+    status.consensus_status?.current_position?.rule
+}
+
+fn has_id(pod: &Pod, id: &Id) -> bool {
+    let Some((pool, ordinal)) = id.name.rsplit_once('-') else { return false };
+    let mut args = pod.spec.iter().flat_map(|spec| &spec.containers).flat_map(|it| it.args.iter().flatten());
+    pod.name_any().ends_with(&format!("-{ordinal}"))
+        && pod.labels().get(labels::CELL) == Some(&id.cell)
+        && args.any(|arg| *arg == format!("--service-id={pool}-$(POD_INDEX)"))
 }

@@ -10,6 +10,7 @@ use testbed::Node;
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{INTERVAL, Manifest, PATIENCE, create_namespace};
+use crate::components::Components;
 use crate::consensus::Consensus;
 use crate::report::Report;
 
@@ -44,29 +45,33 @@ pub async fn status(client: &Client, manifest: &Manifest) -> Option<MultigresClu
 }
 
 /// Waits until all instances of a database follow a leader other than the pod `than`.
-pub async fn until_led(client: &Client, database: &Manifest, than: &str) -> anyhow::Result<Consensus> {
+pub async fn until_led(
+    components: &Components,
+    database: &Manifest,
+    than: &str,
+) -> anyhow::Result<Consensus> {
     let is_led = |consensus: &Consensus| {
         let is_other = consensus.leader.as_ref().is_some_and(|leader| leader != than);
         is_other && consensus.members == INSTANCES
     };
     let attempt =
-        || Consensus::of_database(client, database).map(move |seen| seen.ok().filter(is_led)).boxed();
+        || Consensus::of_database(components, database).map(move |seen| seen.ok().filter(is_led)).boxed();
     until(&format!("{} has a leader", database.database), attempt).await
 }
 
 /// Waits until a database serves writes under a later rule than `after`.
 pub async fn until_served(
-    client: &Client,
+    components: &Components,
     database: &Manifest,
     after: (i64, i64),
 ) -> anyhow::Result<Consensus> {
-    let attempt = || is_served(client, database, after).boxed();
+    let attempt = || is_served(components, database, after).boxed();
     until(&format!("{} serves writes again", database.database), attempt).await
 }
 
-async fn is_served(client: &Client, database: &Manifest, after: (i64, i64)) -> Option<Consensus> {
-    let consensus = Consensus::of_database(client, database).await.ok()?;
-    let status = status(client, database).await?;
+async fn is_served(components: &Components, database: &Manifest, after: (i64, i64)) -> Option<Consensus> {
+    let consensus = Consensus::of_database(components, database).await.ok()?;
+    let status = status(&components.client, database).await?;
     let serves = status.databases.get(database.database)?.serving_writes == Truth::True;
     (serves && consensus.number > after).then_some(consensus)
 }

@@ -10,6 +10,7 @@
 mod bench;
 mod buckets;
 mod cluster;
+mod components;
 mod connection;
 mod consensus;
 mod episode;

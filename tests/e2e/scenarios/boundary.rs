@@ -14,11 +14,14 @@ use multigres_operator::topology::proto::etcd::KeyValue;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::bench::{Bench, two_cells};
+use super::internal_tls;
+use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::{Cluster, create_namespace, patiently};
 use crate::episode::Episode;
 
 pub const NAMESPACE: &str = "stranger";
+/// Namespace of a cluster whose etcd accepts any client, so that only the mark protects it.
+pub const VICTIM: &str = "victim";
 const ROOT: &str = "/multigres/global";
 /// Time in which the operator reconciles every shard again.
 const POLL: Duration = Duration::from_secs(11);
@@ -36,7 +39,8 @@ struct Possessions {
 /// The stranger has the name, the database and the root of the victim, and a role of its own. It reports that the root
 /// is foreign and gets no pod. Neither it nor its deletion changes anything of the victim.
 pub async fn another_namespace_changes_nothing(bench: &mut Bench) -> anyhow::Result<()> {
-    let (victim, node) = bench.cluster().await?;
+    let node = &bench.node;
+    let victim = &Cluster::online(node, &bench.report, internal_tls::plain(VICTIM)).await?;
     let (name, kubectl) = (victim.manifest.cluster, node.kubectl());
     let port = u16::try_from(defaults::ETCD_CLIENT_PORT)?;
     let local = node.forward_service(victim.manifest.namespace, &names::etcd_client(name), port).await?;
@@ -44,7 +48,7 @@ pub async fn another_namespace_changes_nothing(bench: &mut Bench) -> anyhow::Res
     let before = possessions(victim, &etcd).await?;
     let identity =
         kubectl.must(["get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"]).await?;
-    ensure!(before.mark == format!("multigres_{name}_{identity}").as_bytes(), "{before:?}");
+    ensure!(before.mark == format!("{VICTIM}_{name}_{identity}").as_bytes(), "{before:?}");
     let episode = Episode::begin(victim, "another namespace names its etcd").disrupting_none();
 
     let member = victim.api::<Pod>().get(&names::instance(&names::etcd(name), 0)).await?;
@@ -81,7 +85,9 @@ pub async fn another_namespace_changes_nothing(bench: &mut Bench) -> anyhow::Res
     let after = possessions(victim, &etcd).await?;
     ensure!(after == before, "the deletion of the stranger has changed {before:?} to {after:?}");
     kubectl.must(["delete", "namespace", NAMESPACE, "--wait=false"]).await?;
-    episode.end(victim).await
+    episode.end(victim).await?;
+    victim.journal.stop();
+    delete_namespace(node, VICTIM).await
 }
 
 async fn possessions(cluster: &Cluster, etcd: &Etcd) -> anyhow::Result<Possessions> {

@@ -1,16 +1,10 @@
 //! A managed etcd for a cell.
 
-use anyhow::{Context, ensure};
-use k8s_openapi::api::core::v1::{Pod, Secret};
+use anyhow::ensure;
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{TopoServer, Truth};
-use multigres_operator::topology::proto::etcd::{RangeRequest, RangeResponse};
-use testbed::Node;
-use tonic::Request;
-use tonic::client::Grpc;
-use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
-use tonic_prost::ProstCodec;
 
 use super::failover::{another_primary, primary};
 use crate::bench::{Bench, delete_namespace, two_cells};
@@ -31,7 +25,7 @@ pub async fn a_cell_runs_on_its_own_etcd(bench: &mut Bench) -> anyhow::Result<()
     ready(&cluster).await?;
     let [global, own] = [None, Some(CELL)].map(|cell| names::Etcd::of(cluster.manifest.cluster, cell));
     for (etcd, poolers) in [(&own, [2, 0]), (&global, [0, 1])] {
-        let keys = keys(&bench.node, &cluster, etcd).await?;
+        let keys = keys(&cluster, etcd).await?;
         let found = [CELL, "us-west-2"].map(|cell| keys.matches(&format!("/{cell}/poolers/")).count());
         ensure!(found == poolers, "{}: {keys}", etcd.name());
     }
@@ -50,10 +44,7 @@ pub async fn a_cell_runs_on_its_own_etcd(bench: &mut Bench) -> anyhow::Result<()
     let status = cluster.api::<TopoServer>().get(own.name()).await?.status.unwrap_or_default();
     ensure!(status.ready_replicas == 3, "{status:?}");
 
-    ensure!(
-        keys(&bench.node, &cluster, &global).await?.contains("/cells/spare/"),
-        "the spare cell has no record"
-    );
+    ensure!(keys(&cluster, &global).await?.contains("/cells/spare/"), "the spare cell has no record");
     cluster.change(&[(SPARE, "")]).await?;
     let spare = format!("toposerver/{}", names::Etcd::of(cluster.manifest.cluster, Some("spare")).name());
     cluster.show(&["wait", "--for=delete", &spare, "--timeout=4m"]).await?;
@@ -63,7 +54,7 @@ pub async fn a_cell_runs_on_its_own_etcd(bench: &mut Bench) -> anyhow::Result<()
     cluster.within(2 * PATIENCE, "the instances have the new certificate", is_renewed).await?;
     ready(&cluster).await?;
     ensure!(
-        !keys(&bench.node, &cluster, &global).await?.contains("/cells/spare/"),
+        !keys(&cluster, &global).await?.contains("/cells/spare/"),
         "the record of the spare cell is left"
     );
     cluster.advance(5).await?;
@@ -73,12 +64,12 @@ pub async fn a_cell_runs_on_its_own_etcd(bench: &mut Bench) -> anyhow::Result<()
 
 fn manifest() -> Manifest {
     let sample = two_cells().within(NAMESPACE);
-    let (topology, cell, databases) =
-        ("  globalTopoServer:\n", format!("{{name: {CELL}, spec: {{"), "  databases:\n");
+    let (cell, databases) = (format!("{{name: {CELL}, spec: {{"), "  databases:\n");
     let etcd = "topoServer: {managedSpec: {resources: {requests: {cpu: 10m, memory: 32Mi}}}}, ";
-    let text = sample.text.replace(topology, &format!("  tls: {{internal: true}}\n{topology}"));
-    let text =
-        text.replace(&cell, &format!("{cell}{etcd}")).replace(databases, &format!("{SPARE}{databases}"));
+    let text = sample
+        .text
+        .replace(&cell, &format!("{cell}{etcd}"))
+        .replace(databases, &format!("{SPARE}{databases}"));
     Manifest { text, ..sample }
 }
 
@@ -95,19 +86,6 @@ async fn ready(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// The keys of an etcd, one on each line.
-async fn keys(node: &Node, cluster: &Cluster, etcd: &names::Etcd) -> anyhow::Result<String> {
-    let secret = cluster.api::<Secret>().get(&names::internal_tls(cluster.manifest.cluster)).await?;
-    let data = secret.data.context("the Secret is empty")?;
-    let tls = ClientTlsConfig::new()
-        .domain_name(format!("{}.{NAMESPACE}.svc", etcd.client()))
-        .ca_certificate(Certificate::from_pem(&data["ca.crt"].0))
-        .identity(Identity::from_pem(&data["tls.crt"].0, &data["tls.key"].0));
-    let port = node.forward_service(NAMESPACE, &etcd.client(), 2379).await?;
-    let endpoint = Endpoint::from_shared(format!("https://127.0.0.1:{port}"))?.tls_config(tls)?;
-    let mut server = Grpc::new(endpoint.connect().await?);
-    server.ready().await?;
-    let all = Request::new(RangeRequest { key: "/".into(), range_end: "0".into() });
-    let codec = ProstCodec::<RangeRequest, RangeResponse>::default();
-    let found = server.unary(all, "/etcdserverpb.KV/Range".parse()?, codec).await?.into_inner().kvs;
-    Ok(found.iter().map(|found| String::from_utf8_lossy(&found.key)).collect::<Vec<_>>().join("\n"))
+async fn keys(cluster: &Cluster, etcd: &names::Etcd) -> anyhow::Result<String> {
+    Ok(cluster.components.keys(etcd).await?.join("\n"))
 }

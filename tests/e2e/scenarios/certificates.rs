@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use super::backups::{ended, part, request};
 use super::failover::primary;
 use super::internal_tls;
-use crate::bench::{Bench, operator_is_scaled};
+use crate::bench::{Bench, operator_is_scaled, two_cells};
 use crate::cluster::{Cluster, INTERVAL, PATIENCE, Seen, create_namespace};
 use crate::episode::Episode;
 use crate::report::Report;
@@ -65,7 +65,7 @@ async fn are_renewed(cluster: &Cluster, node: &Node) -> anyhow::Result<()> {
 /// A shard of two instances is rolled out before its certificate expires.
 pub async fn a_pair_outlives_its_certificate(bench: &mut Bench) -> anyhow::Result<()> {
     shorten_lifetime(&bench.report, &bench.node).await?;
-    let mut manifest = internal_tls::manifest();
+    let mut manifest = two_cells().within(internal_tls::NAMESPACE);
     manifest.text = manifest.text.replace("          replica: {replicas: 1}\n", "");
     create_namespace(&bench.node, manifest.namespace).await?;
     let cluster = Cluster::serving(&bench.node, &bench.report, manifest).await?;

@@ -8,12 +8,14 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::v1alpha1::{TopoServer, Truth};
+use multigres_operator::topology::proto::etcd::{MemberListRequest, MemberListResponse, PutRequest};
 use serde_json::{Value, json};
 use testbed::Kubectl;
 use tokio::time::{sleep, timeout};
 
 use crate::bench::{Bench, delete_namespace};
 use crate::cluster::{INTERVAL, PATIENCE, create_namespace};
+use crate::components::Components;
 use crate::report::Report;
 use crate::scenarios::backups::kill_leader;
 
@@ -44,6 +46,7 @@ spec:
 struct Trio {
     kubectl: Kubectl,
     report: Report,
+    components: Components,
     servers: Api<TopoServer>,
     claims: Api<PersistentVolumeClaim>,
 }
@@ -106,7 +109,7 @@ pub async fn members_are_added_and_removed(bench: &mut Bench) -> anyhow::Result<
         never = trio.write(&mut written) => match never {},
     }
     for key in &written {
-        ensure!(trio.ask("kv/range", &json!({"key": key})).await?["count"] == "1", "key {key} is lost");
+        ensure!(trio.components.keys(&etcd()).await?.contains(key), "key {key} is lost");
     }
     ensure!(!written.is_empty(), "no write was acknowledged");
     trio.report.note(&format!("all {} acknowledged keys are there", written.len()));
@@ -120,6 +123,7 @@ impl Trio {
         let trio = Self {
             kubectl: bench.node.kubectl(),
             report: bench.report.clone(),
+            components: Components::of(&bench.node, NAMESPACE),
             servers: Api::namespaced(client.clone(), NAMESPACE),
             claims: Api::namespaced(client, NAMESPACE),
         };
@@ -134,11 +138,16 @@ impl Trio {
         self.run(&["patch", "multigrescluster", "trio", "--type=merge", "-p", &patch]).await
     }
 
-    /// Writes one key after another, and keeps those that were acknowledged. Eight digits are valid Base64.
+    /// Writes one key after another, and keeps those that were acknowledged.
     async fn write(&self, written: &mut Vec<String>) -> Infallible {
         loop {
-            let key = format!("{:08}", written.len());
-            if self.ask("kv/put", &json!({"key": key})).await.is_ok() {
+            let key = format!("/{}", written.len());
+            if self
+                .components
+                .etcd::<_, ()>(&etcd(), "KV/Put", PutRequest { key: key.clone().into(), value: Vec::new() })
+                .await
+                .is_ok()
+            {
                 written.push(key);
             }
             sleep(Duration::from_secs(1)).await;
@@ -195,24 +204,31 @@ impl Trio {
 
     /// Ids of the members.
     async fn members(&self) -> anyhow::Result<Vec<String>> {
-        let answer = self.ask("cluster/member/list", &json!({})).await?;
-        let members = answer["members"].as_array().context("a list of members")?;
-        Ok(members.iter().map(|member| member["ID"].as_str().unwrap_or_default().to_owned()).collect())
+        let request = MemberListRequest { linearizable: true };
+        let answer: MemberListResponse = self.components.etcd(&etcd(), "Cluster/MemberList", request).await?;
+        Ok(answer.members.iter().map(|member| member.id.to_string()).collect())
     }
 
     async fn alarm(&self, action: &str) -> anyhow::Result<()> {
-        let alarm = json!({ "action": action, "memberID": "1", "alarm": "NOSPACE" });
-        self.ask("maintenance/alarm", &alarm).await?;
+        let alarm = AlarmRequest { action: if action == "ACTIVATE" { 1 } else { 2 }, member: 1, no_space: 1 };
+        self.components.etcd::<_, ()>(&etcd(), "Maintenance/Alarm", alarm).await?;
         self.report.command(&format!("etcd: alarm NOSPACE {action}"), "");
         Ok(())
     }
+}
 
-    async fn ask(&self, method: &str, request: &Value) -> anyhow::Result<Value> {
-        let path =
-            format!("/api/v1/namespaces/{NAMESPACE}/services/trio-etcd-client:client/proxy/v3/{method}");
-        let args = ["create", "--raw", &path, "-f", "-"];
-        Ok(serde_json::from_str(&self.kubectl.must_with_stdin(args, &request.to_string()).await?)?)
-    }
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct AlarmRequest {
+    #[prost(int32, tag = "1")]
+    action: i32,
+    #[prost(uint64, tag = "2")]
+    member: u64,
+    #[prost(int32, tag = "3")]
+    no_space: i32,
+}
+
+fn etcd() -> multigres_crds::names::Etcd {
+    multigres_crds::names::Etcd::of("trio", None)
 }
 
 fn whole(server: &TopoServer) -> bool {

@@ -238,5 +238,5 @@ pub async fn first_processes(cluster: &Cluster, node: &Node, pod: &str) -> anyho
 
 /// Waits until writes are served in a later term than `former` had. The same instance may lead again.
 pub async fn another_term(cluster: &Cluster, former: &Consensus) -> anyhow::Result<()> {
-    until_served(cluster.client(), &cluster.manifest, (former.number.0, i64::MAX)).await.map(drop)
+    until_served(&cluster.components, &cluster.manifest, (former.number.0, i64::MAX)).await.map(drop)
 }

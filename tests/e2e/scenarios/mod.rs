@@ -39,6 +39,7 @@ mod online;
 mod parameters;
 mod password;
 mod plugin;
+mod ports;
 mod privileges;
 pub mod proposal;
 mod readers;
@@ -89,6 +90,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
     let own = [
         administration::NAMESPACE,
         boundary::NAMESPACE,
+        boundary::VICTIM,
         cell_etcd::NAMESPACE,
         disasters::NAMESPACE,
         etcd::NAMESPACE,
@@ -144,6 +146,7 @@ impl Scenario {
 /// All scenarios, in the order in which they run.
 pub const SCENARIOS: &[Scenario] = &[
     scenario!(online::a_cluster_comes_online_after_one_apply, "From one kubectl apply to the first write"),
+    scenario!(ports::no_port_serves_a_stranger, "A caller without credentials tries each port"),
     // It needs a database that has had no owner.
     scenario!(second_owner::a_long_reader_holds_up_only_its_table, "A second owner meets a long reader"),
     scenario!(failover::a_deleted_primary_is_replaced, "The primary's pod is deleted"),
@@ -404,7 +407,7 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(speed::the_speed_is_measured, "The speed of a small cluster"),
     soak!(parameters::reloads_and_rollouts_are_compared, "The time until a value is in effect"),
     scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
-    scenario!(internal_tls::a_cluster_works_with_internal_tls, "TLS between the components"),
+    scenario!(internal_tls::a_plain_cluster_gets_tls, "A cluster gets TLS between its components"),
     scenario!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
     scenario!(observability::components_serve_metrics, "Metrics of all components are read"),
     scenario!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),

@@ -6,12 +6,11 @@ use anyhow::{Context, ensure};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::ResourceExt;
 use kube::api::ListParams;
-use multigres_crds::labels;
+use multigres_crds::{labels, names};
 
 use super::handover::request;
 use crate::bench::Bench;
 use crate::cluster::{Cluster, PATIENCE};
-use crate::consensus;
 use crate::episode::Episode;
 use crate::patients::Patients;
 
@@ -75,9 +74,8 @@ async fn until_deregistered(cluster: &Cluster) -> anyhow::Result<()> {
 
 /// The registered poolers.
 async fn registered(cluster: &Cluster) -> anyhow::Result<Vec<String>> {
-    let known = consensus::admin_response(cluster, "poolers").await?;
-    let poolers = known["poolers"].as_array().into_iter().flatten();
-    Ok(poolers.map(|pooler| pooler["id"]["name"].to_string()).collect())
+    let keys = cluster.components.keys(&names::Etcd::of(cluster.manifest.cluster, None)).await?;
+    Ok(keys.into_iter().filter(|key| key.ends_with("/Pooler")).collect())
 }
 
 /// Number of instances that the disruption budget requires.

@@ -9,21 +9,19 @@ use k8s_openapi::jiff;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::labels;
+use multigres_operator::build::ports::POOLER_GRPC;
 use multigres_operator::topology::proto::multigres::Id;
 use multigres_operator::topology::proto::multigres::id::ComponentType;
 use prost::Message;
 use testbed::Node;
 use tokio::time::{sleep, timeout};
-use tonic::Request;
-use tonic::client::Grpc;
-use tonic::transport::Endpoint;
-use tonic_prost::ProstCodec;
 
 use super::elections::faults::Step::{Pause, Unpause, Wait, Writes};
 use super::elections::faults::Voter::{First, Second};
 use super::elections::faults::{ORCHESTRATORS, Trial, Voter};
 use crate::bench::{Bench, delete_namespace, two_cells};
 use crate::cluster::{INTERVAL, Manifest, PATIENCE, patiently};
+use crate::components::Components;
 use crate::consensus::Consensus;
 use crate::episode::Episode;
 use crate::idle;
@@ -36,8 +34,6 @@ const BOUND: Duration = Duration::from_mins(2);
 /// Sometimes the orchestrators elect another primary before the operator acts. The fault is then caused again.
 const ATTEMPTS: usize = 4;
 const RECRUIT: &str = "/consensus.MultiPoolerConsensus/Recruit";
-/// The gRPC port of a pooler.
-const GRPC: u16 = 16001;
 const FREED: &str = "reason=StandbyFreed";
 /// Events of the operator's remedies. Those after the first are for standbys that cannot vote, or that stream again.
 const REMEDIES: [&str; 4] = ["FailoverTriggered", "PodEvicted", "PodDeleted", "StandbyFreed"];
@@ -170,7 +166,8 @@ pub async fn a_primary_with_only_stranded_standbys_is_replaced(bench: &mut Bench
 /// Recruits all standbys, and waits until writes are served again.
 async fn strand_all(node: &Node, report: &Report, manifest: &Manifest) -> anyhow::Result<()> {
     let client = node.client();
-    let Consensus { leader, number: rule, .. } = idle::until_led(&client, manifest, "").await?;
+    let Consensus { leader, number: rule, .. } =
+        idle::until_led(&Components::of(node, manifest.namespace), manifest, "").await?;
     let poolers = format!("{}={}", labels::COMPONENT, labels::Component::MultiPooler.as_str());
     let pods = Api::<Pod>::namespaced(client.clone(), NAMESPACE);
     let pods = pods.list(&ListParams::default().labels(&poolers)).await?;
@@ -183,7 +180,8 @@ async fn strand_all(node: &Node, report: &Report, manifest: &Manifest) -> anyhow
     )?;
 
     let stranded = Instant::now();
-    let served = timeout(BOUND, idle::until_served(&client, manifest, rule)).await;
+    let components = Components::of(node, manifest.namespace);
+    let served = timeout(BOUND, idle::until_served(&components, manifest, rule)).await;
     let served = served.with_context(|| format!("no writes are served after {BOUND:?}"))??;
     report.time("From standbys that follow nobody to served writes", stranded.elapsed());
     report.note(&format!("leads: {} → {}", leader.unwrap_or_default(), served.leader.unwrap_or_default()));
@@ -199,7 +197,6 @@ pub async fn recruit(
     pod: &str,
     (coordinator_term, leader_subterm): (i64, i64),
 ) -> anyhow::Result<()> {
-    let port = node.forward_service(manifest.namespace, pod, GRPC).await?;
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)?;
     let coordinator = Id {
         component: ComponentType::Multiorch.into(),
@@ -212,12 +209,10 @@ pub async fn recruit(
         coordinator_initiated_at: Some(Timestamp { seconds: i64::try_from(now.as_secs())? }),
         outgoing_rule: Some(RuleNumber { coordinator_term, leader_subterm }),
     };
-    let channel = Endpoint::from_shared(format!("http://127.0.0.1:{port}"))?.connect().await?;
-    let mut pooler = Grpc::new(channel);
-    pooler.ready().await?;
-    let codec = ProstCodec::<RecruitRequest, RecruitResponse>::default();
-    let request = Request::new(RecruitRequest { term_revocation: Some(revocation) });
-    let recruited = pooler.unary(request, RECRUIT.parse()?, codec).await;
+    let components = Components::of(node, manifest.namespace);
+    let request = RecruitRequest { term_revocation: Some(revocation) };
+    let recruited: anyhow::Result<RecruitResponse> =
+        components.call(&components.pods.get(pod).await?, POOLER_GRPC, RECRUIT, request).await;
     recruited.with_context(|| format!("{pod} is not recruited"))?;
     report.command(&format!("Recruit {{term: {}}} # {pod}", coordinator_term + 1), "");
     Ok(())

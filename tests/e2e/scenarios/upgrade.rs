@@ -21,6 +21,7 @@ use tokio::time::sleep;
 use super::backups::{backed_up, completed, request};
 use super::elections::each_pooler_uses_it;
 use super::failover::{another_primary, kill_instance, primary};
+use super::ports::are_closed;
 use super::replicas::{SOME, are_replaced, restarts};
 use super::repository::{journal_is_restored, keep_journal};
 use super::restore::read;
@@ -77,7 +78,7 @@ pub async fn a_cluster_gets_todays_pods(bench: &mut Bench) -> anyhow::Result<()>
         report.note("the cluster has today's pods already, and none has restarted");
     }
     episode.end(&cluster).await?;
-    has_todays_pods(&cluster).await?;
+    has_todays_pods(node, &cluster).await?;
     let connection = Connection::made(&node.client(), &cluster.manifest).await?;
     ensure!(
         connection.own_service().ends_with("-primary"),
@@ -155,7 +156,7 @@ pub async fn a_closed_window_restarts_nothing(bench: &mut Bench) -> anyhow::Resu
     cluster.change(&[(window, "")]).await?;
     has_ended(&cluster).await?;
     episode.end(&cluster).await?;
-    has_todays_pods(&cluster).await
+    has_todays_pods(node, &cluster).await
 }
 
 /// A role that would become a superuser in today's pods is named, until it has lost its user mapping.
@@ -189,7 +190,7 @@ pub async fn retained_volumes_open(bench: &mut Bench) -> anyhow::Result<()> {
     let kept = read(&cluster, "select count(*) from kept").await?;
     ensure!(kept.split_whitespace().any(|word| word == rows.to_string()), "not {rows} rows: {kept}");
     backed_up(&cluster).await?;
-    has_todays_pods(&cluster).await
+    has_todays_pods(node, &cluster).await
 }
 
 /// The sample with the defaults of the release.
@@ -230,8 +231,8 @@ async fn has_ended(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// Checks that each workload of the stored cluster has its pods, with the programs and arguments that this build renders,
-/// and that the data has got the role of the poolers.
-async fn has_todays_pods(cluster: &Cluster) -> anyhow::Result<()> {
+/// that their ports are closed, and that the data has got the role of the poolers.
+async fn has_todays_pods(node: &Node, cluster: &Cluster) -> anyhow::Result<()> {
     let programs = |spec: &Value| -> Vec<Value> {
         let containers =
             ["initContainers", "containers"].into_iter().filter_map(|list| spec[list].as_array()).flatten();
@@ -247,6 +248,7 @@ async fn has_todays_pods(cluster: &Cluster) -> anyhow::Result<()> {
         let found = i32::try_from(pods.iter().filter(is_todays).count())?;
         ensure!(found == replicas, "{found} of the {replicas} pods of {} are today's", workload.name);
     }
+    are_closed(node, cluster).await?;
     each_pooler_uses_it(cluster).await
 }
 

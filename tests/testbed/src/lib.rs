@@ -36,6 +36,7 @@ pub mod statuses;
 mod tunnel;
 mod volumes;
 
+pub use crate::tunnel::Entrance;
 pub use cache::report;
 pub use control_plane::{ControlPlane, Options};
 pub use fake_nodes::PodReadiness;

@@ -3,10 +3,12 @@
 //! A socket belongs to the network namespace of the thread that created it. So the listeners are created outside,
 //! and a thread inside the namespace creates the connections.
 
+use std::collections::HashMap;
 use std::fs::File;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::fd::AsFd;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::anyhow;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
@@ -17,8 +19,15 @@ use crate::background::Background;
 
 /// Forwards connections until it is dropped.
 pub struct Tunnel {
-    ways: mpsc::UnboundedSender<Way>,
+    pub entrance: Entrance,
     _thread: Background,
+}
+
+/// Opens ways into the network of a node, for as long as that exists.
+#[derive(Clone)]
+pub struct Entrance {
+    ways: mpsc::UnboundedSender<Way>,
+    ports: Arc<Mutex<HashMap<SocketAddr, u16>>>,
 }
 
 struct Way {
@@ -34,11 +43,26 @@ impl Tunnel {
             move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))?;
             Ok(forward_all(requested))
         })?;
-        Ok(Self { ways, _thread: thread })
+        Ok(Self { entrance: Entrance { ways, ports: Arc::default() }, _thread: thread })
+    }
+}
+
+impl Entrance {
+    /// The port of the loopback interface that leads to an address of a pod, a Service or the node.
+    pub fn port_of(&self, to: SocketAddr) -> anyhow::Result<u16> {
+        let mut ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(port) = ports.get(&to) {
+            return Ok(*port);
+        }
+        let listener = listen()?;
+        let port = listener.local_addr()?.port();
+        self.forward(listener, to)?;
+        ports.insert(to, port);
+        Ok(port)
     }
 
     /// Forwards connections at `from` to an address in the namespace.
-    pub fn forward(&self, from: TcpListener, to: SocketAddr) -> anyhow::Result<()> {
+    pub(crate) fn forward(&self, from: TcpListener, to: SocketAddr) -> anyhow::Result<()> {
         from.set_nonblocking(true)?;
         self.ways.send(Way { from, to }).map_err(|_| anyhow!("the tunnel has collapsed"))
     }

@@ -39,7 +39,7 @@ use crate::packages;
 use crate::process::ProcessGroup;
 use crate::registry::Registry;
 use crate::state::State;
-use crate::tunnel::{self, Tunnel};
+use crate::tunnel::{self, Entrance, Tunnel};
 use crate::volumes::{Storage, Volumes};
 
 /// The node's name.
@@ -179,7 +179,7 @@ impl Node {
         let mut machine = Machine::powered_off(state, processes);
         machine.isolate(ADDRESS).await?;
         let tunnel = Tunnel::into(machine.namespaces()?.network()?)?;
-        tunnel.forward(listener, address)?;
+        tunnel.entrance.forward(listener, address)?;
         let registry = Registry::start(machine.namespaces()?.network()?, REGISTRY)?;
         registry.add(&images)?;
         let control_plane = ControlPlane::prepare(machine, address).await?;
@@ -296,12 +296,14 @@ impl Node {
         &self.control_plane
     }
 
-    /// Forwards a port of the loopback interface to a port of a pod, a Service or the node. Returns the new port.
+    /// Forwards a port of the loopback interface to a port of a pod, a Service or the node. Returns that port.
     pub fn forward(&self, host: IpAddr, port: u16) -> anyhow::Result<u16> {
-        let listener = tunnel::listen()?;
-        let local = listener.local_addr()?.port();
-        self.tunnel.forward(listener, SocketAddr::from((host, port)))?;
-        Ok(local)
+        self.tunnel.entrance.port_of(SocketAddr::from((host, port)))
+    }
+
+    /// Does what [`Self::forward`] does, without borrowing the node.
+    pub fn entrance(&self) -> Entrance {
+        self.tunnel.entrance.clone()
     }
 
     /// Waits for a Service with its own address, and forwards a port of the loopback interface to it. Returns the new

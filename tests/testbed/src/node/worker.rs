@@ -80,7 +80,7 @@ impl Worker {
         network::connect(router, &self.machine, &self.host)?;
         let tunnel = Tunnel::into(self.machine.namespaces()?.network()?)?;
         for (listener, to) in &self.ways {
-            tunnel.forward(listener.try_clone()?, *to)?;
+            tunnel.entrance.forward(listener.try_clone()?, *to)?;
         }
         self.tunnel = Some(tunnel);
         self.host.start_runtime(&mut self.machine).await?;
@@ -113,7 +113,7 @@ impl Worker {
         let listener = tunnel::listen()?;
         let port = listener.local_addr()?.port();
         if let Some(tunnel) = &self.tunnel {
-            tunnel.forward(listener.try_clone()?, to)?;
+            tunnel.entrance.forward(listener.try_clone()?, to)?;
         }
         self.ways.push((listener, to));
         Ok(port)
