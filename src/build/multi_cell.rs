@@ -18,6 +18,8 @@ use super::{Build, Environment, Manifest, internal_tls, network_policy, pre_stop
 /// Name of the port for reads from standbys.
 pub const READS: &str = "postgres-ro";
 
+/// Runs a gateway, and keeps passwords out of its log.
+const ENTRY: &str = include_str!("../pod/template/gateway.sh");
 const TLS: &str = "tls";
 const TLS_PATH: &str = "/etc/multigres/tls";
 /// By default, a gateway holds statements for 10 s and once in a minute, and releases them one at a time.
@@ -171,6 +173,7 @@ fn gateway(cell: &MultiCell) -> Container {
         args,
     };
     let mut container = multigateway.container();
+    container.command.get_or_insert_default().splice(..0, ["sh", "-c", ENTRY, "gateway"].map(str::to_owned));
     let ports = container.ports.get_or_insert_default();
     ports.push(port("postgres", GATEWAY_POSTGRES));
     ports.extend(has_reads.then(|| port(READS, GATEWAY_REPLICA)));

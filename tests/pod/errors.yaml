@@ -15,7 +15,7 @@
 
 - name: the loops of an instance are silent while nothing fails, and log their errors
   setup: |
-    for script in instance refresh slots; do install $script.sh $script.sh; done; cd ..; touch socket asked
+    for script in instance refresh slots; do install $script.sh $script.sh; done; install copy_log.pl copy_log.pl; cd ..; touch socket asked
     export READINESS_SOCKET=$PWD/socket POSTGRESQL_LOG=$PWD/log POSTGRES_PASSWORD_FILE=$ROOT/password BUCKET_KEYS=$ROOT/keys
     export SLOTS_DATABASE=app POOLER_ROLE=pooler OWN_SETTINGS=$PWD BACKUP_CERTIFICATE=$ROOT/keys
     mkdir -p "$BUCKET_KEYS/..data"; echo secret | (cd "$BUCKET_KEYS/..data"; tee AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY >"$ROOT/password")

@@ -1,6 +1,6 @@
 - name: the socket of pgctld shows if PostgreSQL accepts connections
   setup: &instance |
-    install instance instance.sh; cd ..; touch "$ROOT/etc/refresh.sh" socket
+    install instance instance.sh; install copy_log.pl copy_log.pl; cd ..; touch "$ROOT/etc/refresh.sh" socket
     export READINESS_SOCKET=socket POSTGRESQL_LOG=log
     # Each question takes five seconds of the script's clock.
     stub pg_isready 'echo >>asked; echo $(($(wc -l <asked) * 5)).0 >"$ROOT/uptime"; exit "$(cat answer)"'
@@ -60,8 +60,8 @@
   setup: *instance
   script: |
     yes old | head -c 16777216 >log; start /bin/sleep 60; await test ! -s log
-    say() { echo new >>log; test -s output; }; await say; uniq output; wc -c <log.1
-  prints: postgresql:new 16777216
+    echo new >log-pipe; await test -s log; cat output log; wc -c <log.1
+  prints: postgresql:new new 16777216
 
 - name: only a password that PostgreSQL accepts is written
   setup: &refresh |

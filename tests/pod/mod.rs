@@ -2,6 +2,7 @@
 
 mod checks;
 mod guards;
+mod log;
 mod reload;
 mod reports;
 mod slots;

@@ -9,7 +9,7 @@ use crate::build::container::{env, http_get, with_readiness_interval};
 use crate::build::ports::PGCTLD_HTTP;
 use crate::build::volume::PGCTLD_SOCKET;
 
-/// Variable with the path of PostgreSQL's log, which the script copies to the output of its container.
+/// Variable with the path of PostgreSQL's log, whose lines the script also writes to the output of its container.
 pub const LOG_VARIABLE: &str = "POSTGRESQL_LOG";
 /// Its value. The log is outside of the data, and so of the backups.
 const LOG: &str = "/data/postgresql.log";

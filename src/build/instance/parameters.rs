@@ -27,6 +27,8 @@ const KEEPALIVES: [(&str, &str); 3] =
     [("tcp_keepalives_idle", "30"), ("tcp_keepalives_interval", "10"), ("tcp_keepalives_count", "3")];
 /// For an orchestrator, a standby hears its primary until three of these intervals have passed without a message.
 const STATUS_INTERVAL: (&str, &str) = ("wal_receiver_status_interval", "3s");
+/// PostgreSQL's own default. That of Multigres logs each statement that sets a password.
+const NO_STATEMENTS: (&str, &str) = ("log_statement", "none");
 
 /// Files for the ConfigMap of a shard, with these parameters.
 pub fn files(parameters: String) -> Vec<(&'static str, String)> {
@@ -39,11 +41,11 @@ pub fn files(parameters: String) -> Vec<(&'static str, String)> {
     files
 }
 
-/// The parameters of a shard, and those that nodes, elections and direct clients make necessary.
+/// The parameters of a shard, and those that nodes, elections, passwords and direct clients make necessary.
 fn with_those_of_operator(shard: &MultiShardSpec) -> StringMap {
     let mut parameters = shard.parameters.clone();
     let defaults = KEEPALIVES.into_iter().filter(|_| shard.is_direct());
-    let defaults = defaults.chain([STATUS_INTERVAL, huge_pages(shard)]);
+    let defaults = defaults.chain([STATUS_INTERVAL, NO_STATEMENTS, huge_pages(shard)]);
     for (name, value) in defaults.filter(|(name, _)| find(&shard.parameters, name).is_none()) {
         parameters.insert(name.to_owned(), value.to_owned());
     }

@@ -10,6 +10,7 @@ pub const FILES: &[(&str, &str)] = &[
     ("stored.sh", include_str!("../../pod/live/stored.sh")),
     (RESTORE_WAL_FILE, RESTORE_WAL),
     (ENTRY, include_str!("../../pod/live/instance.sh")),
+    ("copy_log.pl", include_str!("../../pod/live/copy_log.pl")),
     ("refresh.sh", include_str!("../../pod/live/refresh.sh")),
     ("reload.sh", include_str!("../../pod/live/reload.sh")),
     ("repository.sh", include_str!("../../pod/live/repository.sh")),

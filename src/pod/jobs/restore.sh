@@ -70,6 +70,7 @@ start() {
     set -- "-c listen_addresses= -c port=5432 -c unix_socket_directories=$SOCKETS -c hba_file=$STATE/pg_hba.conf" \
         "-c ssl=off -c primary_conninfo= -c synchronous_standby_names= -c max_logical_replication_workers=0" \
         "-c autovacuum=off -c logging_collector=off -c log_destination=stderr -c log_statement=none" \
+        "-c log_min_duration_statement=-1 -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0" \
         "-c log_min_error_statement=panic -c lc_messages=C -c hot_standby=off" \
         "-c log_min_messages=warning -c log_error_verbosity=default -c statement_timeout=0" \
         "-c cron.launch_active_jobs=off -c 'log_line_prefix=%m [%p] '" "$@"

@@ -25,14 +25,15 @@ fi
 copy_log() (
     umask 077
     touch "$POSTGRESQL_LOG"
-    size=$(wc -c <"$POSTGRESQL_LOG")
-    # grep writes whole lines, so that they do not mix with those of pgctld.
-    tail -c "+$((size + 1))" -F "$POSTGRESQL_LOG" 2>/dev/null | LC_ALL=C grep -aH --label=postgresql --line-buffered '' &
+    rm -f "$LOG_PIPE"
+    [ -x /usr/bin/perl ] && mkfifo "$LOG_PIPE" || exit
+    # The pipe stays open, so that the server outlives a filter that is killed.
+    until LC_ALL=C /usr/bin/perl "$SCRIPTS/copy_log.pl" "$POSTGRESQL_LOG"; do sleep 1; done <>"$LOG_PIPE" &
 )
 
 limit_log() {
     [ "$(wc -c <"$POSTGRESQL_LOG")" -ge "$LOG_BYTES" ] || return 0
-    # PostgreSQL keeps the file open. It is emptied even if the volume has no room for the copy.
+    # It is emptied even if the volume has no room for the copy.
     cp "$POSTGRESQL_LOG" "$POSTGRESQL_LOG.1"
     true >"$POSTGRESQL_LOG"
 }

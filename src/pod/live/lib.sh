@@ -37,6 +37,7 @@ TAKEN_OVER=$VOLUME/taken-over
 MADE_BY=$PGDATA/restore_request
 LAST_START=${OWN_SETTINGS:-$VOLUME}/last-start
 ACCEPTED=${OWN_SETTINGS:-$VOLUME}/accepted
+LOG_PIPE=${OWN_SETTINGS:-$VOLUME}/log-pipe
 
 # pgBackRest's code if the archive has a different file of the same name.
 OTHER_CHECKSUM=45

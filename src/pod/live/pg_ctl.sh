@@ -204,7 +204,7 @@ if [ "$1" = start ]; then
 
     if [ -n "${POSTGRESQL_LOG:-}" ]; then
         # The last option counts. pgctld names a file in the data, which would be part of each backup.
-        set -- "$@" -l "$POSTGRESQL_LOG"
+        if [ -p "$LOG_PIPE" ]; then set -- "$@" -l "$LOG_PIPE"; else set -- "$@" -l "$POSTGRESQL_LOG"; fi
         rm -f "$PGDATA/postgresql.log"
     fi
     report recovery

@@ -5,9 +5,18 @@
 # Number of tables that are copied at the same time.
 JOBS=4
 
+# Passes on the errors of a client. A statement that they quote ends before its first literal, which may have a password.
+without_literals() {
+    LC_ALL=C sed -E "/^(pg_dump|pg_restore|psql|ERROR):/ { x; s/.*//; x; b; }
+        /^(Command was|CONTEXT|DETAIL|HINT|QUERY):/ { h; s/['\$].*/[hidden]/; b; }
+        /^LINE [0-9]+:/ h
+        x; /./ { x; d; }; x"
+}
+
 # Runs a command, and adds its errors to those for `report`. Fails at once unless PostgreSQL has refused a statement for good.
 attempt() {
-    ! "$@" 2>"$STATE/error" || return 0
+    ! "$@" 2>"$STATE/said" || return 0
+    without_literals <"$STATE/said" >"$STATE/error"
     cat "$STATE/error"
     passing='FATAL:\|connection to server\|closed the connection\|deadlock detected\|conflict with recovery\|read-only transaction'
     if grep -q "$passing" "$STATE/error" || ! grep -q 'ERROR:' "$STATE/error"; then

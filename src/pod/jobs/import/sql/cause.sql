@@ -1,6 +1,7 @@
 -- Prints the last error of a worker of the subscription. PostgreSQL has it only in its log.
 with lines as materialized (
-  select line, number from coalesce(pg_catalog.pg_current_logfile('stderr'), '/proc/self/fd/2') file,
+  select line, number from coalesce(pg_catalog.pg_current_logfile('stderr'),
+      (select '../postgresql.log' from pg_catalog.pg_stat_file('../postgresql.log', true) where size > 0), '/proc/self/fd/2') file,
     pg_catalog.pg_stat_file(file, true),
     pg_catalog.string_to_table(pg_catalog.encode(case when size > 0
       then pg_catalog.pg_read_binary_file(file, greatest(size - 1000000, 0), 1000000) end, 'escape'), E'\n')
