@@ -210,6 +210,9 @@ impl Import<'_> {
         if from.verify == Some(ImportVerification::Counts) {
             settings.push(("CHECKSUMS", false.to_string()));
         }
+        if from.accept_changes == Some(true) && !from.is_logical() {
+            settings.push(("ACCEPTS_CHANGES", true.to_string()));
+        }
         if self.is_deleted() {
             let slot = self.shard.status.as_ref().and_then(|status| status.import.as_ref()?.slot.clone());
             settings.extend([("IS_DELETED", true.to_string()), ("LAST_SLOT", slot.unwrap_or_default())]);

@@ -8,7 +8,7 @@ use multigres_crds::v1alpha1::ImportVerification;
 use multigres_planner::import::{Stage, Task};
 use serde_json::{from_value, json};
 
-use super::ends::Ends;
+use super::ends::{Ends, SOURCE};
 use super::{FENCES, REFUSED, TRACES, follow, is_at, order};
 
 const ERROR: &str = "select 1 / 0;";
@@ -41,9 +41,55 @@ async fn a_dump_is_not_accepted_if_a_program_fails() {
         ("rehearse", "sed", "1"),
         ("compare the copy", "SQL_SUMS", ""),
         ("compare the copy", "psql", "0"),
+        ("look for changes of the source", "psql", "0"),
     ] {
         fails(&mut ends, Task::Copy, fault);
         assert!(is_at(&ends, Stage::Copying), "{fault:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_dump_whose_source_changes_counts_only_if_that_is_accepted() {
+    let Some(mut ends) = Ends::start("Dump").await else { return };
+    // The change comes after the snapshot, before each restore of rows.
+    let (program, change) = (ends.file("bin/pg_restore"), ends.file("change.sql"));
+    let script = format!(
+        "#!/bin/sh\ncase $* in *--section=data*) PGOPTIONS= psql -Xq -h {} -U postgres -d '{SOURCE}' -f {} ;; esac\n\
+         PATH=${{PATH#*:}} exec pg_restore \"$@\"\n",
+        ends.source.host(),
+        change.display()
+    );
+    fs::write(&program, script).unwrap();
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+    for (statement, name) in [
+        ("set role mover; create view late as select 1", "public.late"),
+        ("update events set note = note || '.' where id = 7", "began: public.events_all."),
+    ] {
+        fs::write(&change, format!("set default_transaction_read_only = off; {statement}")).unwrap();
+        let (code, words) = ends.run(Task::Copy).unwrap_err();
+        assert!(
+            code == REFUSED && words.contains("the source has changed") && words.contains(name),
+            "{words}"
+        );
+        assert!(is_at(&ends, Stage::Copying));
+    }
+    ends.shard.spec.import_from.as_mut().unwrap().accept_changes = Some(true);
+    ends.run(Task::Copy).unwrap();
+    assert!(is_at(&ends, Stage::Copied));
+}
+
+#[tokio::test]
+async fn a_statement_that_is_not_restored_shows_no_password() {
+    let Some(mut ends) = Ends::start("Dump").await else { return };
+    ends.reset("Dump");
+    ends.at_source(
+        "create schema far; create type far.login as (id int); create function feed(far.login) returns text language sql
+        as $$ select 'password=hunter2' ||\n'hunter2' $$",
+    );
+    ends.shard.spec.import_from.as_mut().unwrap().exclude = from_value(json!({"schemas": ["far"]})).unwrap();
+    let (_, words) = ends.run(Task::Copy).unwrap_err();
+    for text in [words, ends.log()] {
+        assert!(text.contains("CREATE FUNCTION public.feed") && !text.contains("hunter2"), "{text}");
     }
 }
 
@@ -166,7 +212,9 @@ async fn the_proof_is_timed_against_the_copy() {
     ends.until("the Job ends", || {
         match fs::read_to_string(ends.file("import/step")).unwrap_or_default().trim() {
             "dump the source" | "restore the dump" => copy += last.elapsed(),
-            "sum up the source" | "compare the copy" => proof += last.elapsed(),
+            "sum up the source" | "compare the copy" | "look for changes of the source" => {
+                proof += last.elapsed()
+            }
             _ => {}
         }
         last = Instant::now();

@@ -75,5 +75,5 @@ spec:
               primary: {replicas: 2, dataVolumeClaimTemplate: *volume}
       - name: upgraded
         spec:
-          importFrom: {cluster: spellings, database: short, verify: Counts, exclude: {schemas: [auth], extensions: [pg_net], eventTriggers: [watch]}}
+          importFrom: {cluster: spellings, database: short, acceptChanges: true, verify: Counts, exclude: {schemas: [auth], extensions: [pg_net], eventTriggers: [watch]}}
           pools: *pools

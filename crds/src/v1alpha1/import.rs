@@ -29,6 +29,9 @@ pub struct ImportFrom {
     /// Accepts a source with another encoding or locale than this database. Text may then sort differently. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub convert: Option<bool>,
+    /// Accepts a `Dump` whose source changes meanwhile. The copy lacks those changes. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accept_changes: Option<bool>,
     /// Ends a `Logical` import as soon as the copy has caught up: the source becomes read-only, and this database gets
     /// its connection Secrets. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -97,7 +100,15 @@ impl ImportFrom {
     pub fn request(&self) -> Self {
         let method = Some(self.method.unwrap_or_default());
         let exclude = self.exclude.clone().filter(|exclude| *exclude != ImportExclusions::default());
-        Self { method, exclude, convert: None, cutover: None, verify: None, ..self.clone() }
+        Self {
+            method,
+            exclude,
+            convert: None,
+            accept_changes: None,
+            cutover: None,
+            verify: None,
+            ..self.clone()
+        }
     }
 }
 

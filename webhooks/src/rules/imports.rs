@@ -209,18 +209,14 @@ fn data_is_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// A dump misses later writes. A logical import keeps a slot in its source until it ends or is given up.
+    /// A logical import keeps a slot in its source until it ends or is given up.
     I04 = cluster: effects
 );
 
 fn effects(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     each_import(cx, |_, DatabaseTemplate { name, .. }, from, before| {
-        let effect = if from.is_logical() {
-            "a slot keeps WAL in the source until the cutover; to give up, remove importFrom"
-        } else {
-            "a dump misses later writes; stop those to the source, or use the method Logical"
-        };
-        if is_new(from, before) {
+        if from.is_logical() && is_new(from, before) {
+            let effect = "a slot keeps WAL in the source until the cutover; to give up, remove importFrom";
             report.warn(format!("{}: {effect}", quote(name)));
         }
     });

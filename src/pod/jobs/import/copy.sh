@@ -105,6 +105,17 @@ compare_dump() {
     compare_sums
 }
 
+# The source must still be as in its dump. `contrast` takes those earlier facts for the target's.
+find_changes() {
+    for facts in schema sums; do mv "$STATE/source.$facts" "$STATE/target.$facts"; done
+    measure_source
+    for facts in sums schema; do
+        contrast "$facts"
+        must_be_empty differing 'the source has changed since its dump began' \
+            'Stop its writes, use the method Logical, or set importFrom.acceptChanges'
+    done
+}
+
 copy_dump() {
     began=$(date +%s)
     take_snapshot
@@ -115,5 +126,6 @@ copy_dump() {
     run 'restore the dump' restore rows
     run 'complete the copy' complete_dump
     run 'compare the copy' compare_dump
+    [ -n "${ACCEPTS_CHANGES:-}" ] || run 'look for changes of the source' find_changes
     note "\"stage\": \"Copied\", \"copied\": $(date +%s), \"suspended\": false" "The copy took $(($(date +%s) - began)) s."
 }

@@ -99,9 +99,9 @@ pub const CREATED: &[Warned] = &[
     ),
     (
         "I04",
+        |c| imports::set(c, "importFrom", json!({"method": "Logical", "secretRef": {"name": "old"}})),
+        "\"short\": a slot keeps WAL in the source",
         |c| imports::set(c, "importFrom", json!({"secretRef": {"name": "old"}})),
-        "\"short\": a dump misses later writes",
-        nothing,
     ),
     (
         "W47",
