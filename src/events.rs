@@ -98,6 +98,8 @@ pub enum EventReason {
     RolesChanged,
     /// The operator reverted changes to PostgreSQL settings that protect data or let the poolers connect.
     SettingsRestored,
+    /// The operator turned `synchronous_commit` on for subscriptions, so that a failover loses none of their rows.
+    SubscriptionsChanged,
     /// The operator created the lost consensus tables of Multigres again.
     ConsensusRebuilt,
     /// A volume was 80% full, and a larger size was requested within its `growUpTo`.

@@ -41,7 +41,7 @@ pub use multigres_planner::etcd::{EtcdMember, MemberChange};
 pub use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
 pub use owner::Owner;
 pub use postgres::Sql;
-pub use postgres::administration::{Finding, Inspection};
+pub use postgres::administration::{Finding, Inspection, SYNCHRONIZE_SUBSCRIPTIONS};
 pub use postgres::backups::{Archiver, BackupOrder, Backups, Coverage, Recheck, Run, SurveyOrder};
 pub use postgres::commits::Commit;
 pub use postgres::health::{Ages, Health};

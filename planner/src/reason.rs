@@ -232,11 +232,11 @@ pub enum Reason {
     VolumeFilling,
     /// A data volume is full, so its instance cannot write.
     VolumeFull,
-    /// A subscription confirms rows to its publisher before a standby has them, so a failover can lose them for good. Run
-    /// `ALTER SUBSCRIPTION … SET (synchronous_commit = on)`.
+    /// A subscription confirms rows to its publisher before a standby has them, and the operator has not corrected that, as in a
+    /// paused cluster. Run `ALTER SUBSCRIPTION … SET (synchronous_commit = on)`.
     SubscriptionsAtRisk,
-    /// A new database serves, and becomes `Ready` after its first backup. Further instances are copied from that
-    /// backup.
+    /// A new database admits clients and becomes `Ready` after its first backup. Without that backup, a failover could lose
+    /// commits.
     AwaitingFirstBackup,
     /// The node of a local volume is deleted or out of service. The message names the PVCs.
     VolumeLost,

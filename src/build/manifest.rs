@@ -112,6 +112,11 @@ impl Manifest {
         }
     }
 
+    /// Sets a label in the selector of a Service.
+    pub fn select(&mut self, key: &str, value: &str) {
+        self.body_mut()["spec"]["selector"][key] = value.into();
+    }
+
     /// Sets a key of a ConfigMap.
     pub fn set_file(&mut self, name: &str, text: String) {
         self.body_mut()["data"][name] = text.into();

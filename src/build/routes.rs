@@ -26,6 +26,13 @@ pub fn standbys(shard: &MultiShard) -> Manifest {
     Manifest::new(&selecting(shard, shard.spec.names().standbys(), labels::SERVES_READS, "true"))
 }
 
+/// Lets a manifest select no pod, if it is that of a Service.
+pub fn lead_nowhere(manifest: &mut Manifest) {
+    if manifest.resource.kind == "Service" {
+        manifest.select(labels::COMPONENT, NO_POD);
+    }
+}
+
 /// A Service for the instances that have a label.
 fn selecting(shard: &MultiShard, name: String, key: &str, value: &str) -> Service {
     let labels = Labels::of_shard(&shard.spec.names());

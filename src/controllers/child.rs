@@ -2,6 +2,7 @@
 
 pub mod certificate_in_use;
 pub mod certificates;
+pub mod closed;
 pub mod finalizer;
 pub mod lost_volumes;
 pub mod nodes;

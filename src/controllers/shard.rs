@@ -45,6 +45,7 @@ impl Child for MultiShard {
         let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
         // The primary's Service moves first, because clients wait, and because the action may end the primary.
         routes::hurry(self, cx, &seen.state.roles, seen.asked).await;
+        routes::wake_gateways(self, cx);
         primary::watch(self, cx, &seen.state.roles).await;
         // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
         let is_planned = decision.action.as_ref().is_some_and(Action::is_planned);

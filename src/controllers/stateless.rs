@@ -11,11 +11,12 @@ use multigres_crds::v1alpha1::*;
 use multigres_planner::Reason;
 
 use super::child::{
-    Child, Context, ContextWith, Pass, Report, StatusParts, own_fields, roots, startup_secrets, topology,
+    Child, Context, ContextWith, Pass, Report, StatusParts, closed, own_fields, roots, startup_secrets,
+    topology,
 };
 use super::lost_topology::{self, LostAt};
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
-use crate::build::{Build, Manifest, renewed};
+use crate::build::{Build, Manifest, renewed, routes};
 use crate::observe::ObjectKey;
 use crate::status::{Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
@@ -109,6 +110,10 @@ impl Child for MultiCell {
 
     async fn pass(&self, cx: &ContextWith<LostAt>, pass: &mut Pass<'_>) -> (CellFindings, Report) {
         let has_run = !self.awaits_record(cx);
+        let shards: Vec<_> = shards_of(self, cx).collect();
+        if !shards.is_empty() && shards.iter().all(|shard| closed::is_closed(shard, cx)) {
+            pass.wanted.manifests.iter_mut().for_each(routes::lead_nowhere);
+        }
         pass.apply(self, cx).await;
         let loss = lost_topology::unrecorded(self, cx, has_run && pass.record == RecordWrite::Created);
         if loss.is_none() {

@@ -22,6 +22,8 @@ pub struct Topology {
     pub sql: Arc<dyn Sql>,
     /// Takes backups.
     pub backups: Arc<dyn Backups>,
+    /// True if the first backup of a new shard can be taken and found.
+    pub finds_backups: bool,
     /// The source of the answers.
     pub mode: Mode,
 }
@@ -49,6 +51,7 @@ impl Topology {
             consensus,
             sql: Arc::new(Client),
             backups: Arc::new(Client),
+            finds_backups: mode == Mode::Online,
             mode,
         }
     }

@@ -483,6 +483,9 @@ pub struct MultiShardStatus {
     /// has not. While it is `False`, immutable fields can be corrected.
     #[serde(default)]
     pub initialized: Truth,
+    /// True while clients are kept out of a new shard, until it has a backup from after its first election.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub closed: Option<bool>,
     /// The pod of the primary, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary: Option<String>,

@@ -98,6 +98,11 @@ impl Found {
         newest.is_some_and(|newest| is_first(newest) && newest.timeline < self.survey.current.timeline)
     }
 
+    /// True if there is a backup whose copies know that they are copies.
+    pub fn has_election(&self) -> bool {
+        self.survey.backups.iter().any(|backup| backup.complete) && !self.lacks_election()
+    }
+
     /// True if only a new backup makes the newest commits restorable.
     pub fn needs_backup(&self) -> bool {
         let is_unusable = matches!(self.survey.fault, Some(Fault::Unusable(_)));

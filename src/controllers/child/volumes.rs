@@ -236,6 +236,13 @@ fn are_all_since(time: Timestamp, expected: &[String], seen: &[(ObjectKey, Obser
         && seen.iter().all(|(_, claim)| created(claim).is_some_and(|created| created >= time))
 }
 
+/// True if a data volume is older than its shard.
+pub fn has_retained(shard: &MultiShard, cx: &Context) -> bool {
+    let seen = of_shard(shard, cx);
+    let names: Vec<String> = seen.iter().map(|(key, _)| key.name.to_string()).collect();
+    shard.creation_timestamp().is_some_and(|created| !pods_before(created.0, &names, &seen).is_empty())
+}
+
 /// The pods of these manifests whose data volumes are older than their shard.
 pub fn retained(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Vec<String> {
     let Some(created) = shard.creation_timestamp() else { return Vec::new() };

@@ -24,6 +24,8 @@ pub struct Memory {
     /// The pods that this Service has left and that may still have its sessions, with the moment of leaving.
     former_primaries: BTreeMap<String, Moment>,
     read_routes: ReadRoutes,
+    /// True if the gateways were last told that the shard is closed.
+    was_closed: bool,
     /// Moment at which the reserved connections were last checked.
     reserve_checked: Option<Moment>,
 }

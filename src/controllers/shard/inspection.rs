@@ -269,9 +269,14 @@ impl Inspector<'_> {
             let is_primary = roles.primary.as_ref() == Some(pod);
             match finding {
                 Some(Finding::NoDatabase) => is_dropped |= is_primary || roles.primary.is_none(),
-                Some(Finding::Answer(answer, Health { position, .. })) => {
+                Some(Finding::Answer(mut answer, Health { position, .. })) => {
                     if let Err(error) = settings::repair(self, pod, &member.id, &answer).await {
                         tracing::warn!(%error, pod, "its settings were not repaired");
+                    }
+                    if let Err(error) =
+                        settings::synchronize_subscriptions(self, &member.id, &mut answer).await
+                    {
+                        tracing::warn!(%error, pod, "its subscriptions still commit asynchronously");
                     }
                     let poolers = roles.members.values().map(|member| &member.id);
                     answers

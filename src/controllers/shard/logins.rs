@@ -33,7 +33,7 @@ use super::Context;
 use super::clients::certificates;
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
-use crate::controllers::child::{secrets, topology};
+use crate::controllers::child::{closed, secrets, topology};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -122,13 +122,16 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
     let checked = cx.memory.with(shard, |known| known.logins.roles.clone());
     let checked = checked.filter(|checked| cx.clock.moment().since(checked.asked) < CHECK_INTERVAL);
     let authority = certificates::authority(shard, cx);
-    let state = secrets::secrets_digest(shard, cx, authority.as_deref(), &secrets_of(shard));
+    // The first backup needs only the protection. Roles get their Secrets, and with them their passwords, after it.
+    let is_open = !closed::is_closed(shard, cx);
+    let state =
+        secrets::secrets_digest(shard, cx, authority.as_deref(), &secrets_of(shard)).filter(|_| is_open);
     if let Some(checked) = checked.as_ref().filter(|checked| state.is_some() && checked.secrets == state) {
         return LoginReport { roles: Some(checked.names.clone()), troubles: Vec::new() };
     }
     let (mut wanted, mut connections, mut troubles) = (Vec::new(), Vec::new(), Vec::new());
     let (declared, groups): (Vec<&DatabaseRole>, Vec<_>) =
-        shard.spec.all_roles().partition(|role| role.can_log_in());
+        shard.spec.all_roles().filter(|_| is_open).partition(|role| role.can_log_in());
     wanted.extend(groups.into_iter().map(|role| Declared::of(&shard.spec, role, None)));
     let secrets = join_all(declared.iter().map(|role| read(shard, cx, role)).collect::<Vec<_>>()).await;
     for (role, secrets) in declared.iter().zip(secrets) {
@@ -136,7 +139,7 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         wanted.push(Declared::of(&shard.spec, role, password));
         connections.push(connection.flatten());
     }
-    if shard.spec.has_monitor() {
+    if is_open && shard.spec.has_monitor() {
         let password = passwords::of_exporter(shard, cx).await.map_err(|trouble| troubles.push(trouble));
         wanted.push(Declared::of_exporter(password.ok()));
     }

@@ -16,7 +16,7 @@ use crate::apply::OwnerReference;
 use crate::build::{bucket_mark, compare, disruption_budget, first_copy};
 use crate::controllers::child::objects::apply as apply_all;
 use crate::controllers::child::wanted::Wanted;
-use crate::controllers::child::{Pass, tenant, volumes};
+use crate::controllers::child::{Pass, closed, tenant, volumes};
 use crate::observe::{ObjectKey, Observed};
 
 /// Applies the Secrets that pods need, the workloads, and the Jobs of imports, restores and drills.
@@ -34,7 +34,8 @@ pub async fn apply(
     }
     let import = import::plan(shard, cx, &seen.state, wanted).await;
     troubles.extend(certificates::ensure(shard, cx).await);
-    let has_clients = !import::is_unfinished(import.as_ref()) && !certificates::lacks_authority(shard, cx);
+    let is_open = !closed::is_closed(shard, cx) && !import::is_unfinished(import.as_ref());
+    let has_clients = is_open && !certificates::lacks_authority(shard, cx);
     let wait = decision.password_wait.as_ref();
     let may_start =
         superuser::ensure(shard, cx, &seen.password, &seen.pods, wait, has_clients, troubles).await;

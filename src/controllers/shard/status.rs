@@ -12,6 +12,7 @@ use multigres_planner::shard::{Answer, Decision, ShardState, Wait};
 
 use self::failed_check::failed_check;
 use self::stuck_pod::stuck_pod;
+use super::backups::BackupReport;
 use super::import;
 use super::instances::first_standbys::requirement;
 use super::observe::Seen;
@@ -34,6 +35,7 @@ pub fn report(
         logins,
         extensions,
         initialized,
+        is_closed,
         backups,
         growth,
         lost_volumes,
@@ -69,17 +71,16 @@ pub fn report(
     let causes = causes.chain(inspected.troubles).chain(readings.no_commits);
     let troubles: Vec<Trouble> =
         causes.chain(troubles.into_iter().flatten()).chain(logins.troubles).collect();
+    // The next pass opens the shard, if it finds this status.
+    let opens = is_closed && backups.as_ref().is_some_and(|backups| backups.has_election);
     let is_busy = is_busy(&state, &decision, import.as_ref())
+        || opens
         || inspected.is_hurried
         || (readings.is_testing && serving.met == Truth::True)
         || (shard.spec.pods.single_instance_pool.is_some() && !state.is_paused)
         || (troubles.is_empty() && is_changing(&state, serving.met, following.met));
     let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
-    let first_backup = backups.as_ref().filter(|backups| backups.awaits_first).map(|backups| Requirement {
-        met: Truth::False,
-        reason: Reason::AwaitingFirstBackup,
-        message: backups.condition.message.clone(),
-    });
+    let first_backup = backups.as_ref().and_then(|backups| first_backup(backups, is_closed));
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
     let stuck = stuck_pod(&pods, state.time).filter(|_| !is_moving);
     let wait = decision.hold.or(decision.rollout_wait).or_else(|| state.growth.clone().map(Wait::Growth));
@@ -120,6 +121,7 @@ pub fn report(
     let found = MultiShardStatus {
         serving_writes: shown.serving_writes,
         initialized,
+        closed: (is_closed && !opens).then_some(true),
         primary: shown.primary.clone(),
         primary_cell: shown.primary_cell().map(str::to_owned),
         backup: backup.or(before.backup),
@@ -141,6 +143,18 @@ pub fn report(
         ..before
     };
     (Some(found), report)
+}
+
+/// What `Ready` waits for until a new shard has a backup from after its first election, and clients are let in.
+fn first_backup(backups: &BackupReport, is_closed: bool) -> Option<Requirement> {
+    let problem = &backups.condition.message;
+    let message = match (is_closed, backups.has_election) {
+        (true, true) => "The database has its first backup, and is about to admit clients.".to_owned(),
+        (true, false) => format!("Clients are kept out until the first backup has ended. {problem}"),
+        (false, _) if backups.awaits_first => problem.clone(),
+        (false, _) => return None,
+    };
+    Some(Requirement { met: Truth::False, reason: Reason::AwaitingFirstBackup, message })
 }
 
 /// The answer to the shard's request for a switchover.

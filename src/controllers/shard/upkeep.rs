@@ -12,7 +12,7 @@ use super::restore::{RestoreReport, rehearsal};
 use super::volumes::growth::{self, Growth};
 use super::{Context, import};
 use crate::build::Manifest;
-use crate::controllers::child::{Pass, lost_volumes, volumes};
+use crate::controllers::child::{Pass, closed, lost_volumes, volumes};
 use crate::controllers::lost_topology::register_poolers;
 use crate::status::Trouble;
 
@@ -25,6 +25,8 @@ pub struct Done {
     pub extensions: Option<Trouble>,
     /// True if the shard ever had data.
     pub initialized: Truth,
+    /// True if this pass has kept clients out.
+    pub is_closed: bool,
     /// The backups, once it has data.
     pub backups: Option<BackupReport>,
     pub growth: Growth,
@@ -49,9 +51,9 @@ pub async fn of_database(
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, seen, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
-    let is_closed = cx.memory.with(shard, |known| known.inspection.is_taken_over());
+    let is_taken_over = cx.memory.with(shard, |known| known.inspection.is_taken_over());
     let (extensions, logins) =
-        if import::is_unfinished(import.as_ref()) || state.is_consensus_lost || is_closed {
+        if import::is_unfinished(import.as_ref()) || state.is_consensus_lost || is_taken_over {
             Default::default()
         } else {
             (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)
@@ -72,6 +74,7 @@ pub async fn of_database(
         logins,
         extensions,
         initialized,
+        is_closed: closed::is_closed(shard, cx),
         backups,
         growth,
         lost_volumes,

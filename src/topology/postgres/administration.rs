@@ -21,6 +21,9 @@ use crate::topology::{Access, Error, sql};
 const RULE: &str = "select (select pg_catalog.json_build_array(coordinator_term, leader_subterm, coalesce(leader_id, ''), \
     exists (select from pg_catalog.pg_depend where objid = it.tableoid and deptype = 'e')) from multigres.current_rule it limit 1)";
 
+/// Statements that let the subscriptions of all databases commit synchronously.
+pub const SYNCHRONIZE_SUBSCRIPTIONS: &str = include_str!("synchronize_subscriptions.sql");
+
 /// A pooler's answer to each query while it does not serve.
 const NOT_SERVING: &str = "planned failover in progress";
 
@@ -70,7 +73,7 @@ pub struct Inspection {
     pub failover_slots: Vec<String>,
     /// The unused slots that a standby has from its time as the primary.
     pub left_slots: Vec<String>,
-    /// The enabled subscriptions whose commits wait for no standby, each with its database.
+    /// The subscriptions whose commits wait for no standby, each with its database.
     pub asynchronous_subscriptions: Vec<String>,
     has_tables: bool,
     /// The result of [`RULE`], on a primary.

@@ -119,6 +119,16 @@ pub trait Backups: Send + Sync {
 
     /// The state of an attempt at a backup. Ends any other attempt on its instance.
     async fn look_at_backup(&self, global: &Access, order: &BackupOrder) -> Result<Run<StoredBackup>, Error>;
+
+    /// Compares the repository of a shard with the WAL of its primary.
+    async fn survey(
+        &self,
+        global: &Access,
+        shard: &MultiShardSpec,
+        order: &SurveyOrder,
+    ) -> Result<(Survey, Coverage), Error> {
+        global.survey(shard, order).await
+    }
 }
 
 #[async_trait]

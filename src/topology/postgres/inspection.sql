@@ -56,7 +56,7 @@ select pg_catalog.json_build_object(
   -- These subscriptions confirm rows to their publishers before a standby has them.
   'asynchronous_subscriptions', array(select pg_catalog.format('%I in database %I', subname, datname)
     from pg_catalog.pg_subscription join pg_catalog.pg_database on pg_database.oid = subdbid
-    where subenabled and pg_catalog.lower(subsynccommit) in ('off', 'false', 'no', '0', 'local') order by 1 limit 20),
+    where pg_catalog.lower(subsynccommit) in ('off', 'false', 'no', '0', 'local') order by 1 limit 20),
   'has_tables', (select pg_catalog.count(*) = 3 from pg_catalog.pg_class
     join pg_catalog.pg_authid on pg_authid.oid = relowner and rolsuper
     where relnamespace = pg_catalog.to_regnamespace('multigres') and relname in ('current_rule', 'heartbeat', 'rule_history')))

@@ -7,13 +7,14 @@ use kube::runtime::{WatchStreamExt, watcher};
 use multigres_crds::v1alpha1::{DrillResult, MultigresCluster, condition};
 use serde_json::json;
 use testbed::{KEPT_VOLUME, Node};
+use tokio::time::{sleep, timeout};
 
 use super::comebacks::{RESTORE, has_rows};
 use super::disasters::{NAMESPACE, write};
 use super::restore::drill;
 use super::snapshots::{in_directory, manifest, remove, volume_of};
 use crate::bench::Bench;
-use crate::cluster::{Cluster, Manifest, Seen, create_namespace};
+use crate::cluster::{Cluster, INTERVAL, Manifest, PATIENCE, create_namespace};
 use crate::throttle::Throttle;
 
 /// A class without a provisioner. In the default one, any claim could get the free volume.
@@ -45,17 +46,41 @@ pub async fn backups_are_awaited_drilled_and_found(bench: &mut Bench) -> anyhow:
     bench.discard_cluster().await
 }
 
-/// Brings a cluster up, and holds its first backup until only that is missing.
+/// Brings a cluster up, and holds its first backup until only that is missing. No client gets in meanwhile.
 async fn with_a_slow_first_backup(bench: &Bench, manifest: Manifest) -> anyhow::Result<Cluster> {
     create_namespace(&bench.node, NAMESPACE).await?;
-    let cluster = Cluster::serving(&bench.node, &bench.report, manifest).await?;
-    let throttle = Throttle::start(&bench.node, "backup", 1)?;
-    let awaits = |seen: &Seen| {
-        condition(&seen.shard_status().conditions, "Ready")
-            .is_some_and(|it| it.reason == "AwaitingFirstBackup")
+    let kubectl = bench.node.kubectl();
+    let get =
+        async |kinds: &str, output: &str| kubectl.must(["-n", NAMESPACE, "get", kinds, "-o", output]).await;
+    let until = async |field: &str, value: &str| {
+        let output = format!("jsonpath={{.items[*].status.{field}}}");
+        let seen = async {
+            while get("multishards", &output).await? != value {
+                sleep(INTERVAL).await;
+            }
+            anyhow::Ok(())
+        };
+        timeout(PATIENCE, seen).await.with_context(|| format!("{field} is not {value}"))?
     };
-    cluster.until("the shard awaits its first backup", awaits).await?;
-    drop(throttle);
+    let held = async {
+        // The poolers make a backup too, before they have data.
+        until("initialized", "True").await?;
+        let _throttle = Throttle::start(&bench.node, "backup", 1)?;
+        until("conditions[?(@.type=='Ready')].reason", "AwaitingFirstBackup").await?;
+        let secrets = get("secrets", "name").await?;
+        ensure!(!secrets.contains("-connection"), "clients have a Secret: {secrets}");
+        let addresses = "jsonpath={range .items[*]}{.metadata.name} {.endpoints[*].addresses}{'\\n'}{end}";
+        let services = get("endpointslices", addresses).await?;
+        let leads_somewhere = |line: &&str| line.contains('[');
+        let is_for_clients =
+            |line: &str| ["multigateway", "-standbys-"].iter().any(|name| line.contains(name));
+        ensure!(
+            !services.lines().filter(leads_somewhere).any(is_for_clients),
+            "a Service is open: {services}"
+        );
+        Ok(())
+    };
+    let (cluster, ()) = tokio::try_join!(Cluster::serving(&bench.node, &bench.report, manifest), held)?;
     cluster.settled().await?;
     Ok(cluster)
 }

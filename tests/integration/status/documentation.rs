@@ -38,7 +38,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | `CollationChanged` | the image sorts text differently than the one that built the indexes |
 | `PasswordIsHash` | a Secret has a hash in the place of a password |
 | `ParametersOverridden` | `ALTER SYSTEM` has given parameters [other values than the spec](parameters.md#alter-system) |
-| `SubscriptionsAtRisk` | a subscription commits without waiting for a standby, so [a failover can lose its rows](failures.md#failures-that-can-lose-commits) |
+| `SubscriptionsAtRisk` | a subscription commits without waiting for a standby, and the operator has not corrected that, so [a failover can lose its rows](failures.md#failures-that-can-lose-commits) |
 | `VolumeFilling` | a [data volume](scaling.md#full-volumes) is 85% full |
 | `ReadOnly` | transactions are read-only by default, through `ALTER SYSTEM`, `ALTER DATABASE` or the cutover of an import; `Ready` stays `True` |
 | `StandbyBehind`, `ConnectionsFilling`, `LongTransaction`, `WraparoundRisk` | a figure of [PostgreSQL's health](monitoring.md#postgresqls-health) has reached its limit; `Ready` stays `True` |

@@ -1,6 +1,7 @@
 //! Tests of an engine with three simulated instances: their elections, their rewinds and their password.
 
 mod fake;
+mod opening;
 
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, Truth};
 use multigres_crds::{labels, resolve};
@@ -39,6 +40,7 @@ fn create_shard() -> (Server, Instances, MultiShardSpec) {
     let (metadata, data) = (json!({"name": secret.name, "namespace": "shop"}), json!({&secret.key: "b2xk"}));
     server
         .create("secrets", json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}));
+    shard.status = serde_json::from_value(json!({"initialized": "True"})).unwrap();
     server.create("multishards", json!(shard));
     let state = Arc::new(Mutex::new(State { roles, verifier: scram_sha_256(b"old"), ..State::default() }));
     (server, Instances { state, unreachable: Arc::default() }, shard.spec)
@@ -167,9 +169,28 @@ async fn a_condition_names_asynchronous_subscriptions_until_they_are_corrected()
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_subscriptions_of_a_primary_are_corrected_unless_it_is_paused() {
+    let (server, instances, spec) = create_shard();
+    let name = spec.names().name();
+    let steps = async {
+        for is_paused in [true, false] {
+            edit(&server, "multishards", &name, &json!({"spec": {"paused": is_paused}}));
+            let changes = json!({"is_primary": true, "asynchronous_subscriptions": ["feed"]});
+            sleep(SETTLING).await;
+            instances.state.lock().finding = Some(answer_with(&changes));
+            sleep(SETTLING).await;
+            let status = server.get("multishards", "shop", &name).unwrap()["status"].to_string();
+            assert_eq!(status.contains("SubscriptionsAtRisk"), is_paused, "{status}");
+            assert_eq!(server.notes("SubscriptionsChanged").is_empty(), is_paused);
+            instances.state.lock().finding = None;
+        }
+    };
+    run(&server, &instances, steps).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_last_answer_of_a_stopped_server_leaves_the_status() {
     for (changes, said) in [
-        (json!({"is_primary": true, "asynchronous_subscriptions": ["feed"]}), "SubscriptionsAtRisk"),
         (json!({"is_primary": true, "read_only_databases": ["app"]}), "ReadOnlyByDefault"),
         (json!({"is_archiving": false}), "without archive_mode"),
     ] {

@@ -31,6 +31,8 @@ pub struct BackupReport {
     pub condition: ConditionState,
     /// True until a new shard has a backup from after its first election.
     pub awaits_first: bool,
+    /// True if such a backup was found.
+    pub has_election: bool,
     /// Their location. None while it is not that of the spec yet.
     pub repository: Option<RestoreRepository>,
 }
@@ -126,6 +128,7 @@ pub fn report(
     BackupReport {
         condition,
         awaits_first,
+        has_election: found.is_some_and(|found| found.has_election()),
         status,
         repository: (!is_leaving).then(|| shard.spec.repository()),
     }

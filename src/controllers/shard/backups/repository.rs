@@ -46,7 +46,7 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let (cx, shard, reference) = (cx.clone(), shard.clone(), ObjectRef::from_obj(shard));
     tokio::spawn(async move {
         let survey = tokio::select! {
-            survey = timeout(OUTDATED, global.survey(&shard.spec, &order)) => survey,
+            survey = timeout(OUTDATED, cx.topology.backups.survey(&global, &shard.spec, &order)) => survey,
             () = cx.fence.clone().closed() => return,
         };
         match survey {

@@ -4,18 +4,21 @@
 
 use std::collections::BTreeSet;
 use std::mem;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels;
-use multigres_crds::v1alpha1::{ImportStatus, MultiShard};
+use multigres_crds::v1alpha1::{ImportStatus, MultiCell, MultiShard};
 use multigres_planner::Moment;
 use multigres_planner::shard::{PrimaryRoute, ShardState};
 use tokio::time::timeout;
 
 use crate::apply::ApplyError;
 use crate::build::routes::{self, NO_POD};
+use crate::controllers::child::closed::is_closed;
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Wanted;
 use crate::controllers::shard::observe::Seen;
@@ -29,14 +32,14 @@ const MOVE: Duration = Duration::from_secs(2);
 /// Time within which all nodes know that a Service has moved.
 const PROPAGATION: Duration = Duration::from_secs(3);
 
-/// Moves both Services according to the snapshot of a pass. They lead nowhere until an import has ended.
+/// Moves both Services according to the snapshot of a pass. They lead nowhere while a new shard is closed, and until an import has ended.
 pub async fn follow(
     shard: &MultiShard,
     cx: &Context,
     seen: &Seen,
     import: Option<&ImportStatus>,
 ) -> Option<Trouble> {
-    if !has_clients(shard, import) {
+    if !has_clients(shard, cx, import) {
         return None;
     }
     let primary = follow_primary(shard, cx, &seen.state.roles, seen.asked).await;
@@ -46,7 +49,7 @@ pub async fn follow(
 
 /// Moves the Service of the primary according to roles that were asked for at a moment, without waiting for a pass.
 pub async fn hurry(shard: &MultiShard, cx: &Context, roles: &Roles, asked: Moment) {
-    attempt(shard, follow_primary(shard, cx, roles, asked)).await;
+    attempt(shard, cx, follow_primary(shard, cx, roles, asked)).await;
 }
 
 /// The Service of a shard's primary, for a handover.
@@ -56,7 +59,7 @@ pub struct PrimaryService(pub MultiShard, pub Context);
 impl DirectClients for PrimaryService {
     async fn lead_to(&self, pod: Option<&str>) {
         let Self(shard, cx) = self;
-        attempt(shard, move_to(shard, cx, pod)).await;
+        attempt(shard, cx, move_to(shard, cx, pod)).await;
     }
 }
 
@@ -77,13 +80,26 @@ pub fn keep_primary(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
     }
 }
 
-fn has_clients(shard: &MultiShard, import: Option<&ImportStatus>) -> bool {
-    let is_unreported = import.is_none() && shard.spec.import_from.is_some();
-    shard.spec.is_direct() && !is_unreported && !import::is_unfinished(import)
+/// Lets the Services of the gateways follow a shard that has closed or opened.
+pub fn wake_gateways(shard: &MultiShard, cx: &Context) {
+    let is_closed = is_closed(shard, cx);
+    if cx.memory.with(shard, |known| mem::replace(&mut known.clients.was_closed, is_closed)) != is_closed {
+        let is_near = |cell: &&Arc<MultiCell>| {
+            cell.namespace_str() == shard.namespace_str() && cell.spec.cluster == shard.spec.cluster
+        };
+        for cell in cx.stores.cells.state().iter().filter(is_near) {
+            cx.stores.cells.waker.wake(ObjectRef::from_obj(&**cell));
+        }
+    }
 }
 
-async fn attempt(shard: &MultiShard, moved: impl Future<Output = Result<(), ApplyError>>) {
-    if has_clients(shard, import::recorded(shard)) && !matches!(timeout(MOVE, moved).await, Ok(Ok(()))) {
+fn has_clients(shard: &MultiShard, cx: &Context, import: Option<&ImportStatus>) -> bool {
+    let is_unreported = import.is_none() && shard.spec.import_from.is_some();
+    shard.spec.is_direct() && !is_closed(shard, cx) && !is_unreported && !import::is_unfinished(import)
+}
+
+async fn attempt(shard: &MultiShard, cx: &Context, moved: impl Future<Output = Result<(), ApplyError>>) {
+    if has_clients(shard, cx, import::recorded(shard)) && !matches!(timeout(MOVE, moved).await, Ok(Ok(()))) {
         tracing::warn!(service = %key(shard), "the Service of the primary has not moved yet");
     }
 }

@@ -1,6 +1,7 @@
-//! Reports and undoes what administrators have changed in an instance: stored settings, closed databases and leftover slots.
+//! Reports and undoes what administrators have changed in an instance: stored settings, closed databases, subscriptions and leftover slots.
 
 use std::collections::BTreeMap;
+use std::mem;
 
 use multigres_crds::v1alpha1::{MultiShard, PARAMETERS_OVERRIDDEN, READ_ONLY, SUBSCRIPTIONS_AT_RISK};
 use multigres_planner::Reason;
@@ -12,7 +13,7 @@ use super::Inspector;
 use crate::controllers::shard::backups;
 use crate::events::EventReason;
 use crate::status::{ConditionState, Trouble};
-use crate::topology::{Error, Inspection, PoolerId, Roles};
+use crate::topology::{Error, Inspection, PoolerId, Roles, SYNCHRONIZE_SUBSCRIPTIONS};
 
 /// The answers of the servers that still run as they did. A pod keeps its last answer through a recovery or a rewind, and a
 /// fault in that answer would hide the progress of the step.
@@ -71,7 +72,7 @@ pub fn read_only(answers: &BTreeMap<String, Inspection>) -> Option<ConditionStat
     (!resets.is_empty()).then(|| ConditionState::new(READ_ONLY, true, Reason::ReadOnlyByDefault, message))
 }
 
-/// The condition about the subscriptions whose rows a failover can lose. Standbys have the catalog of their primary.
+/// The condition about the subscriptions that the operator has not corrected, as in a paused shard. Standbys have the catalog of their primary.
 pub fn subscriptions_at_risk(
     shard: &MultiShard,
     answers: &BTreeMap<String, Inspection>,
@@ -136,6 +137,25 @@ pub async fn repair(
             format!("Dropped slot {} of the former primary {pod}; its consumer must start anew", quote(slot));
         cx.events.warning(*shard, EventReason::SlotDropped, note).await;
     }
+    Ok(())
+}
+
+/// Lets the subscriptions of a primary wait for a standby, and takes them out of its answer. PostgreSQL's default confirms rows
+/// to a publisher that a failover can lose.
+pub async fn synchronize_subscriptions(
+    inspector: &Inspector<'_>,
+    id: &PoolerId,
+    answer: &mut Inspection,
+) -> Result<(), Error> {
+    let Inspector { shard, cx, roles, global } = inspector;
+    let may_write = answer.is_primary && roles.is_led() && !shard.spec.paused && !cx.memory.hands_over(shard);
+    if answer.asynchronous_subscriptions.is_empty() || !may_write || !shard.spec.wants_standbys() {
+        return Ok(());
+    }
+    cx.topology.sql.query(global, id, SYNCHRONIZE_SUBSCRIPTIONS.to_owned()).await?;
+    let names = mem::take(&mut answer.asynchronous_subscriptions).join(", ");
+    let note = format!("Turned synchronous_commit on for these subscriptions: {}", shorten(&names, 800));
+    cx.events.normal(*shard, EventReason::SubscriptionsChanged, note).await;
     Ok(())
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use multigres_crds::v1alpha1::{MultiShardSpec, Truth};
+use multigres_planner::backup::survey::Survey;
 use multigres_planner::roles::{Failure, Vacancy};
 use parking_lot::Mutex;
 use serde_json::json;
@@ -13,8 +14,9 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use crate::topology::{
-    Access, Commit, Consensus, DirectClients, ElectionOrder, Error, Finding, Mode, PoolerId, Poolers, Role,
-    Roles, Sql, Topology,
+    Access, BackupOrder, Backups, Commit, Consensus, Coverage, DirectClients, ElectionOrder, Error, Finding,
+    Mode, PoolerId, Poolers, Role, Roles, Run, SYNCHRONIZE_SUBSCRIPTIONS, Sql, StoredBackup, SurveyOrder,
+    Topology,
 };
 
 #[derive(Clone)]
@@ -39,6 +41,8 @@ pub struct State {
     pub finding: Option<Finding>,
     /// The kind of commit that never ends.
     pub hanging: Option<Commit>,
+    /// The result of each survey of the repository.
+    pub survey: Option<Survey>,
 }
 
 impl State {
@@ -130,6 +134,11 @@ impl Sql for Instances {
         if is_last && statements.ends_with("to '/data/rewound/notice'") {
             state.notice = "";
         }
+        if let Some(Finding::Answer(answer, _)) = &mut state.finding
+            && statements == SYNCHRONIZE_SUBSCRIPTIONS
+        {
+            answer.asynchronous_subscriptions.clear();
+        }
         let discarded = if is_last { state.notice } else { "" };
         Ok(Some(json!({"discarded": discarded, "has_role": true, "uses_role": true}).to_string()))
     }
@@ -146,9 +155,40 @@ impl Sql for Instances {
     }
 }
 
+#[async_trait]
+impl Backups for Instances {
+    async fn mark_backups(&self, _: &Access, _: &MultiShardSpec) -> Result<Option<String>, Error> {
+        Err(Error::Absent)
+    }
+
+    async fn begin_backup(&self, _: &Access, _: &MultiShardSpec, _: &BackupOrder) -> Result<(), Error> {
+        Err(Error::Absent)
+    }
+
+    async fn look_at_backup(&self, _: &Access, _: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
+        Err(Error::Absent)
+    }
+
+    async fn survey(
+        &self,
+        _: &Access,
+        _: &MultiShardSpec,
+        _: &SurveyOrder,
+    ) -> Result<(Survey, Coverage), Error> {
+        self.state.lock().survey.clone().map(|survey| (survey, Coverage::default())).ok_or(Error::Absent)
+    }
+}
+
 impl From<Instances> for Topology {
     fn from(fake: Instances) -> Self {
         let fake = Arc::new(fake);
-        Self { poolers: fake.clone(), consensus: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
+        Self {
+            poolers: fake.clone(),
+            consensus: fake.clone(),
+            backups: fake.clone(),
+            sql: fake,
+            finds_backups: true,
+            ..Self::new(Mode::Simulated)
+        }
     }
 }
