@@ -14,13 +14,13 @@ pub const OPERATOR_NAMESPACE: &str = "multigres-system";
 
 /// Number of members of a managed etcd.
 pub const ETCD_REPLICAS: i32 = 3;
-/// Number of pods of the admin server.
+/// Number of pods of an admin server that runs.
 pub const ADMIN_REPLICAS: i32 = 1;
 /// Number of orchestrators in each cell.
 pub const ORCH_REPLICAS: i32 = 1;
 /// Number of orchestrators in the only cell of a cluster: one must outlive the primary's node.
 pub const SINGLE_CELL_ORCH_REPLICAS: i32 = 2;
-/// Number of gateways in each cell.
+/// Number of gateways in each cell that has any.
 pub const GATEWAY_REPLICAS: i32 = 2;
 /// Number of instances of a pool.
 pub const POOL_REPLICAS: i32 = 1;

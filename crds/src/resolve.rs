@@ -7,6 +7,7 @@ mod backup_sizes;
 mod backups;
 mod children;
 mod collection;
+mod components;
 mod connections;
 pub mod default_values;
 mod gateway;
@@ -26,10 +27,10 @@ pub use backups::{
     default_backup, default_backup_volume, has_backup_server, is_single, unshared_backup_volume,
 };
 pub use children::{
-    children, children_without_shards, is_managed, orchestrators_per_cell, retention, section_is_managed,
-    shards, topology_is_managed,
+    children, children_without_shards, is_managed, retention, section_is_managed, shards, topology_is_managed,
 };
 pub use collection::{ChildType, Children, Collected};
+pub use components::orchestrators_per_cell;
 pub use connections::{
     OTHER_CONNECTIONS, connection, direct_tls, is_direct, pooled_connections, reserved_connections,
 };

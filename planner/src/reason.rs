@@ -117,8 +117,8 @@ pub enum Reason {
     WrongClock,
     /// PostgreSQL refuses to change a role or its password.
     RolesRefused,
-    /// The certificate of a gateway expires soon. Renew it in the Secret that the message names. The operator then
-    /// replaces the gateways.
+    /// The certificate of a gateway or a database expires soon. Renew it in the Secret that the message names. Gateways
+    /// are then replaced, and instances reload it.
     CertificateExpiring,
     /// A pooler does not run Multigres v0.1, so its role is unknown. Return to an image of v0.1.
     VersionMismatch,

@@ -56,7 +56,7 @@ pub fn service(metadata: ObjectMeta, selector: StringMap, ports: Vec<ServicePort
 /// Gives a Service the type, the annotations and the ranges that a user wants.
 pub fn exposed(mut service: Service, wanted: &GatewayService) -> Service {
     let wanted = super::ranges::service(wanted);
-    let type_ = wanted.type_.unwrap_or_default();
+    let type_ = wanted.resolved_type();
     service.metadata.annotations = unless_empty(&wanted.annotations);
     service.spec = service.spec.map(|spec| ServiceSpec {
         type_: Some(type_.as_str().to_owned()),

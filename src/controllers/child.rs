@@ -184,6 +184,8 @@ pub struct Memory {
     read_secrets: ReadSecrets,
     /// The same for the certificate of the components.
     internal_secrets: ReadSecrets,
+    /// The Secrets with the certificates that users give to the instances.
+    server_secrets: ReadSecrets,
     credential_secrets: CredentialSecrets,
     user_secrets: UserSecrets,
 }
@@ -200,6 +202,7 @@ impl Memory {
             moves: PerObject::new(memories, "moves"),
             read_secrets: ReadSecrets::new(memories, "read secrets"),
             internal_secrets: ReadSecrets::new(memories, "internal secrets"),
+            server_secrets: ReadSecrets::new(memories, "server secrets"),
             credential_secrets: CredentialSecrets::new(memories),
             user_secrets: UserSecrets::new(memories),
         }

@@ -38,7 +38,8 @@ pub fn restricted(before: &Children, after: &Children) -> Vec<Consequence> {
         revoked.extend(roles(old, new).into_iter().map(|line| (Disruption::Revoked, line)));
         let rules = (old.pg_hba != new.pg_hba)
             .then(|| "pgHba: other rules decide who can log in; open sessions stay".to_owned());
-        let changes = secrets(old, new).into_iter().chain(services(old, new)).chain(rules);
+        let changes =
+            secrets(old, new).into_iter().chain(services(old, new)).chain(certificate(old, new)).chain(rules);
         lines.extend(changes.map(|change| format!("database {:?}: {change}", new.database)));
     }
     lines.into_iter().map(|line| (Disruption::ClientsRestricted, line)).chain(revoked).collect()
@@ -77,7 +78,7 @@ fn gateway(old: &Gateway, new: &Gateway) -> Vec<String> {
 
 /// The change for clients outside of Kubernetes.
 fn exposure(old: &GatewayService, new: &GatewayService) -> Option<String> {
-    let (old_type, new_type) = (old.type_.unwrap_or_default(), new.type_.unwrap_or_default());
+    let (old_type, new_type) = (old.resolved_type(), new.resolved_type());
     let lost = match (old_type, new_type) {
         (ServiceType::LoadBalancer, ServiceType::LoadBalancer) => {
             let [old, new] = [old, new].map(|service| ranges::service(service).load_balancer_source_ranges);
@@ -141,6 +142,16 @@ fn secrets(old: &MultiShardSpec, new: &MultiShardSpec) -> Vec<String> {
         format!("the Secrets of {} {change}", shorten(&roles.join(", "), 40))
     };
     changes.into_iter().map(line).collect()
+}
+
+/// The change of the encryption for clients that were direct already.
+fn certificate(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
+    let change = match (old.certificate(), new.certificate()) {
+        (None, Some(_)) => "direct clients need TLS, and must trust your certificate",
+        (Some(_), None) => "direct clients no longer get your certificate",
+        _ => return None,
+    };
+    (old.has_direct_access() && new.has_direct_access()).then(|| change.to_owned())
 }
 
 /// The change of what a database offers to direct clients.
@@ -278,6 +289,19 @@ mod tests {
     }
 
     #[test]
+    fn another_issuer_of_the_certificate_is_told() {
+        let with = |tls: Value| json!({"tls": tls, "storage": "1Gi"});
+        let (own, issued) = (with(json!({"secretRef": {"name": "t"}})), with(Value::Null));
+        for (specs, change) in [
+            ([issued.clone(), own.clone()], "need TLS, and must trust your certificate"),
+            ([own, issued], "no longer get your certificate"),
+        ] {
+            let told = between("/databases/templates/0/spec", specs);
+            assert_eq!(told, [format!("database \"db\": direct clients {change}")]);
+        }
+    }
+
+    #[test]
     fn each_loss_of_a_role_is_told() {
         let with = |acts_as: &str, role: Value, is_in_wiki: bool| {
             let mut web = json!({"name": "web", "access": "owner", "memberOf": ["pg_monitor"]});
@@ -348,7 +372,8 @@ mod tests {
     fn changes_of_a_gateway_tell_which_clients_they_cut_off() {
         let service = |service: Value| json!({ "service": service });
         let tls = || json!({"service": {"type": "ClusterIP"}, "tls": {"secretRef": {"name": "t"}}});
-        let ranges = |ranges: &[&str]| service(json!({ "loadBalancerSourceRanges": ranges }));
+        let ranges =
+            |ranges: &[&str]| service(json!({"type": "LoadBalancer", "loadBalancerSourceRanges": ranges}));
         let inside = || service(json!({"type": "ClusterIP"}));
         let dual_stack = || service(json!({"ipFamilyPolicy": "PreferDualStack"}));
         for (old, new, expected) in [
@@ -373,7 +398,11 @@ mod tests {
                 &["port for reads 5433 is closed"],
             ),
             (inside(), service(json!({})), &[]),
-            (service(json!({})), inside(), &["LoadBalancer → ClusterIP: its external address is removed"]),
+            (
+                service(json!({"type": "LoadBalancer"})),
+                service(json!({})),
+                &["LoadBalancer → ClusterIP: its external address is removed"],
+            ),
             (
                 service(json!({"type": "NodePort"})),
                 inside(),
@@ -392,11 +421,24 @@ mod tests {
                 service(json!({})),
                 &["PreferDualStack → SingleStack: its second address is removed"],
             ),
-            (inside(), tls(), &["clients without TLS are refused"]),
-            (tls(), inside(), &["clients that require TLS cannot connect"]),
+            (
+                inside(),
+                tls(),
+                &[
+                    "clients without TLS are refused",
+                    "direct clients need TLS, and must trust your certificate",
+                ],
+            ),
+            (
+                tls(),
+                inside(),
+                &["clients that require TLS cannot connect", "direct clients no longer get your certificate"],
+            ),
         ] {
+            let part =
+                |line: &str| if line.starts_with("direct ") { "database \"db\"" } else { "multigateway a" };
             let expected: Vec<String> =
-                expected.iter().map(|line| format!("multigateway a: {line}")).collect();
+                expected.iter().map(|line| format!("{}: {line}", part(line))).collect();
             let case = format!("{old} → {new}");
             assert_eq!(between("/cells/templates/0/spec/multiGateway", [old, new]), expected, "{case}");
         }

@@ -76,7 +76,7 @@ fn of_others(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
         ("encryptionKeySecretRef", old.backup.encryption_key() != new.backup.encryption_key()),
         ("compression", old.backup.compression != new.backup.compression),
         ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
-        ("multiGateway.tls", old_tls != new_tls),
+        ("tls", old_tls != new_tls),
         ("resources", of_pools(|was, is| was.postgres.resources != is.postgres.resources)),
         ("placement", of_pools(|was, is| was.placement != is.placement)),
         ("podLabels", of_pools(|was, is| was.pod_labels != is.pod_labels)),

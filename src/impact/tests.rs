@@ -200,7 +200,7 @@ fn restarts_name_the_changed_setting() {
         let gateway = &mut cluster["spec"]["cells"]["templates"][0]["spec"]["multiGateway"];
         gateway["tls"] = json!({"secretRef": {"name": "gateway"}});
     };
-    assert_eq!(reason(encrypt), "multiGateway.tls");
+    assert_eq!(reason(encrypt), "tls");
     let label = |cluster: &mut Value| cluster["spec"]["admin"]["spec"]["podLabels"] = json!({"team": "a"});
     assert_eq!(reason(label), "labels");
 }

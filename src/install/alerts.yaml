@@ -455,6 +455,17 @@
     minutes, and replaces the gateways one at a time.
   risk: Once the certificate has expired, clients that verify it cannot connect.
 
+- name: MultigresDatabaseCertificateExpires
+  severity: warning
+  expr: |-
+    max by (namespace, cluster) (multigres_operator_cluster_condition{type="CertificateExpiring"})
+      unless on (namespace, cluster) multigres_operator_gateway_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+  for: 1h
+  summary: The certificate of a database of cluster "NAMESPACE/CLUSTER" expires soon
+  command: kubectl multigres status --namespace NAMESPACE CLUSTER
+  action: Renew the certificate in the Secret that the condition `CertificateExpiring` names. The instances load it without a restart.
+  risk: Direct clients that verify the certificate cannot connect once it has expired.
+
 - name: MultigresNoLeader
   severity: critical
   expr: absent(multigres_operator_leader == 1)

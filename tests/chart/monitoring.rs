@@ -83,7 +83,7 @@ const HEALTHY: [Series; 30] = [
 ];
 
 /// Cases: the time series that differ from those of a healthy cluster, and the expected alert.
-const CASES: [(&str, &[Series], Option<&str>); 43] = [
+const CASES: [(&str, &[Series], Option<&str>); 44] = [
     ("a healthy cluster", &[], None),
     (
         "a rollout",
@@ -249,6 +249,11 @@ const CASES: [(&str, &[Series], Option<&str>); 43] = [
             ("cluster_condition", CERTIFICATE_EXPIRING, "1x240"),
         ],
         Some("MultigresGatewayCertificateExpires"),
+    ),
+    (
+        "an old certificate of a database",
+        &[("cluster_condition", CERTIFICATE_EXPIRING, "1x240")],
+        Some("MultigresDatabaseCertificateExpires"),
     ),
     (
         "an old certificate of a shard",

@@ -1,9 +1,10 @@
-# A cluster in one cell, with the defaults.
+# A cluster in one cell, with gateways and an admin server.
 apiVersion: multigres.com/v1alpha1
 kind: MultigresCluster
 metadata: {name: shop, namespace: shop}
 spec:
   globalTopoServer: {rootPath: /multigres/shop}
+  admin: {spec: {replicas: 1}}
   cells:
     templates:
     - name: zone-a

@@ -4,6 +4,7 @@ kind: MultigresCluster
 metadata: {name: shop, namespace: shop}
 spec:
   globalTopoServer: {rootPath: /multigres/shop}
+  admin: {spec: {replicas: 1}}
   cells:
     templates:
     - {name: zone-a, spec: {placement: {zone: eu-central-1a}, multiGateway: &gateway {replicas: 1, service: {type: ClusterIP}}}}

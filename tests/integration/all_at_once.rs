@@ -170,7 +170,7 @@ async fn a_dry_run_lists_the_consequences_of_a_change() {
     namespace.clusters().create(&cluster).await.allowed();
     cluster["spec"]["admin"] = json!({"spec": {"replicas": 3}});
     let dry = namespace.clusters().dry_run().update_spec("sound", &cluster["spec"]).await.allowed();
-    dry.assert_warns("multiadmin: 1 → 3 pods");
+    dry.assert_warns("multiadmin: 0 → 3 pods");
     let real = namespace.clusters().update_spec("sound", &cluster["spec"]).await.allowed();
     assert_eq!(dry.warnings, real.warnings);
 }

@@ -20,6 +20,7 @@ spec:
     rootPath: /multigres/global
     managedSpec:
       replicas: 1
+  admin: {spec: {replicas: 1}}
   cells:
     templates:
     - name: a

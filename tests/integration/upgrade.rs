@@ -132,3 +132,47 @@ async fn an_upgrade_waits_for_approval_its_window_and_its_turn() {
     assert!(Person::of(&second).must(&["proceed", "small"]).contains("3 pods restart"));
     gets_todays_templates(&second).await;
 }
+
+#[tokio::test]
+async fn an_upgrade_closes_what_nobody_wrote_and_keeps_the_gateways_of_clients() {
+    let installation = Installation::start(Options { fake_nodes: 3, ..Options::default() }).await.unwrap();
+    let namespace = installation.namespace("unwritten").await;
+    let mut manifest: Value = serde_saphyr::from_str(SMALL).unwrap();
+    let annotated = json!({"multiGateway": {"service": {"annotations": {"metallb.io/address-pool": "a"}}}});
+    let spec = json!({
+        "admin": null,
+        "cells": {"templates": [{"name": "a"}, {"name": "b", "spec": annotated}]},
+        "databases": {"connection": "Gateway"},
+    });
+    json_patch::merge(&mut manifest["spec"], &spec);
+    namespace.apply(&manifest.to_string()).await.unwrap();
+    converged(&namespace, "small").await;
+    installation.end_operator().await.unwrap();
+    age(&namespace, json!({"approval": "Disruptive"})).await;
+    let public = json!({"spec": {"multiGateway": {"service": {"type": "LoadBalancer"}}}});
+    each(&namespace, "multicells", &public, &[]).await;
+    each(&namespace, "multiadmins", &json!({"spec": {"replicas": 1}}), &[]).await;
+    installation.start_operator().await.unwrap();
+    namespace.opt_out(false).await;
+
+    let has_type = async |cell: &str, type_: &str| {
+        let name = format!("small-multigateway-{cell}");
+        namespace.until("service", &name, type_, |service| service["spec"]["type"] == type_).await;
+    };
+    let has_pods = async |name: &str, pods: i32| {
+        namespace.until("deployment", name, "is scaled", |it| it["spec"]["replicas"] == pods).await;
+    };
+    let told = waits(&namespace, "AwaitingApproval").await["status"]["changes"]["waiting"].to_string();
+    for part in ["multiadmin: 1 → 0 pods", "multigateway a: LoadBalancer → ClusterIP"] {
+        assert!(told.contains(part), "{part}: {told}");
+    }
+    has_type("a", "LoadBalancer").await;
+    has_pods("small-multiadmin", 1).await;
+
+    namespace.must(&["annotate", CLUSTER, "small", &format!("{APPROVE}=upgrade-{FORMAT}")]).await;
+    gets_todays_templates(&namespace).await;
+    has_type("a", "ClusterIP").await;
+    has_type("b", "LoadBalancer").await;
+    has_pods("small-multiadmin", 0).await;
+    has_pods("small-multigateway-a", 2).await;
+}

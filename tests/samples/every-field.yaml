@@ -77,6 +77,8 @@ spec:
         podSelector: {matchLabels: {app: prometheus}, matchExpressions: [{key: part, operator: NotIn, values: [agent]}]}
       - ipBlock: {cidr: 10.0.0.0/8, except: [10.1.0.0/16]}
   cells:
+    keepGateways: true
+    impliedLoadBalancers: true
     templates:
       - name: zone-a
         spec:
@@ -187,6 +189,7 @@ spec:
       - name: full
         spec:
           directAccess: {enabled: true}
+          tls: {secretRef: {name: full-certificate}}
           gateway:
             replicas: 1
             resources: *resources

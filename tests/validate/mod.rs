@@ -3,6 +3,7 @@
 mod approval;
 mod changes;
 pub mod command;
+mod defaults;
 mod input;
 mod manual;
 mod output;

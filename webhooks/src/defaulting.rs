@@ -127,6 +127,12 @@ fn cells(additions: &mut Additions<'_>, spec: Json<'_>, old: Json<'_>) {
         let path = ["cells", "multiGatewayImage"];
         additions.set(&["cells", "managed"], true);
         additions.set(&path, image(old, &path, defaults::MULTIGRES_IMAGE));
+        // An upgrade writes these, so a manifest may lack them.
+        for path in [["cells", "keepGateways"], ["cells", "impliedLoadBalancers"]] {
+            if flag(old, &path) == Some(true) {
+                additions.set(&path, true);
+            }
+        }
     }
 }
 

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 
 use crate::defaults;
 use crate::resolve::{
-    MAX_CONNECTIONS, backup, configured_backup_location, default_database, has_backup_server,
+    MAX_CONNECTIONS, backup, configured_backup_location, default_database, gateway, has_backup_server,
     has_default_shard, image_repository, pgctld_image, pooler_image, postgres_image, table_groups,
 };
 use crate::v1alpha1::{
-    DatabaseImages, DatabaseTemplateSpec, DatabasesSection, MultigresClusterSpec, PostgresqlSettings,
-    RoleAccess, Sizing,
+    Connection, DatabaseImages, DatabaseTemplateSpec, DatabasesSection, GatewayTemplate,
+    MultigresClusterSpec, PostgresqlSettings, RoleAccess, Sizing,
 };
 
 /// The `max_connections` that leave a hundred connections to direct clients.
@@ -24,7 +24,13 @@ const OFFICIAL: [&str; 4] =
 /// A JSON merge patch for the spec of a cluster that an earlier release has stored. It sets only absent fields outside of
 /// lists, and is empty for a spec that has the patch.
 pub fn former_values(spec: &MultigresClusterSpec) -> Value {
-    let Some(section) = &spec.databases else { return json!({}) };
+    let mut patch = json!({});
+    let mut gateways = spec.cells.templates.iter().filter_map(|cell| cell.spec.multi_gateway.as_ref());
+    // Clients outside of Kubernetes would lose their address.
+    if spec.cells.implied_load_balancers.is_none() && gateways.any(GatewayTemplate::may_imply_load_balancer) {
+        patch["cells"]["impliedLoadBalancers"] = true.into();
+    }
+    let Some(section) = &spec.databases else { return patch };
     // The other values depend on these two.
     let (sizing, pgctld) = (keeps_its_sizing(section).then_some(Sizing::None), own_pgctld(spec, section));
     let mut former = spec.clone();
@@ -36,7 +42,12 @@ pub fn former_values(spec: &MultigresClusterSpec) -> Value {
         shared.images.get_or_insert_default().pgctld = Some(image.to_owned());
     }
 
-    let mut patch = json!({});
+    let stays_pooled =
+        section.connection.is_none() && databases(section).any(|database| needs_gateways(&former, database));
+    // Clients have the address of the gateways until they read their Secrets again.
+    if spec.cells.keep_gateways.is_none() && !stays_pooled && loses_gateways(spec, section) {
+        patch["cells"]["keepGateways"] = true.into();
+    }
     let mut set = |field: &str, value: Value| patch["databases"][field] = value;
     if let Some(sizing) = sizing {
         set("postgresql", json!({"sizing": sizing}));
@@ -61,7 +72,7 @@ pub fn former_values(spec: &MultigresClusterSpec) -> Value {
     if section.owners_act_as.is_none() && databases(section).any(has_owner) {
         set("ownersActAs", "Group".into());
     }
-    if section.connection.is_none() && databases(section).any(|database| needs_gateways(&former, database)) {
+    if stays_pooled {
         set("connection", "Gateway".into());
     }
     let on_default_volume = || databases(section).filter(|it| configured_backup_location(spec, it).is_none());
@@ -136,13 +147,23 @@ fn needs_gateways(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) 
     }
     // The certificate of the gateways lacks the names of the instances.
     spec.cells.templates.iter().any(|cell| cell.spec.multi_gateway.as_ref().is_some_and(|it| it.tls.is_some()))
-        // The gateways would stop, although clients still have their address.
-        || spec.databases.as_ref().is_some_and(|section| section.only_needed_components == Some(true))
         || MAX_CONNECTIONS.of(spec, database) < ENOUGH_CONNECTIONS
         // Other rules apply to direct clients than to those of gateways.
         || !database.pg_hba.is_empty()
         // An ignored Service would appear, maybe as a load balancer.
         || database.primary_service.is_some()
+}
+
+/// True if the Secrets of a database that inherits `connection: Direct` have led to gateways that would now stop.
+fn loses_gateways(spec: &MultigresClusterSpec, section: &DatabasesSection) -> bool {
+    let mut former = spec.clone();
+    former.databases.get_or_insert_default().connection.get_or_insert(Connection::Gateway);
+    let served = databases(section).map(Some).chain([None]);
+    served.flat_map(|unit_of| spec.cells.templates.iter().map(move |cell| (cell, unit_of))).any(
+        |(cell, unit_of)| {
+            gateway(spec, Some(cell), unit_of).replicas < gateway(&former, Some(cell), unit_of).replicas
+        },
+    )
 }
 
 /// True if the pools of a shard may differ in their pgBackRest, which talks only to a server of its own version.
@@ -203,7 +224,6 @@ mod tests {
             - [{postgresql: {sizing: None}}, {}, {connection: Gateway}]
             - [{postgresql: {sizing: None}}, {connection: Direct}, {}]
             - [{postgresql: {sizing: None}}, {directAccess: {enabled: false}}, {}]
-            - [{onlyNeededComponents: true}, {}, {connection: Gateway}]
             - [{}, {pgHba: [{type: host, method: reject}]}, {connection: Gateway}]
             - [{}, {primaryService: {type: LoadBalancer}}, {connection: Gateway}]
             - [{images: {postgres: 'a/db:1'}}, {}, {images: {pgctld: 'a/db:1'}}]
@@ -232,11 +252,38 @@ mod tests {
         assert_eq!(patch_for(&json!({})), json!({}));
     }
 
+    /// Each line has fields of the section `databases`, the gateway of the only cell, and the former values of `cells`.
+    #[test]
+    fn clients_keep_the_gateways_of_their_secrets_and_a_load_balancer_that_was_meant() {
+        let table: Vec<[Value; 3]> = serde_saphyr::from_str(
+            r"
+            - [{}, null, {keepGateways: true}]
+            - [{}, {replicas: 1}, null]
+            - [{onlyNeededComponents: true}, {}, {keepGateways: true}]
+            - [{connection: Direct}, null, null]
+            - [{connection: Gateway}, null, null]
+            - [{postgresql: {sizing: None}}, null, null]
+            - [{connection: Direct}, &tls {tls: {secretRef: {name: t}}}, {impliedLoadBalancers: true}]
+            - [{}, {service: {annotations: {metallb.io/address-pool: a}}}, {impliedLoadBalancers: true}]
+            - [{}, {service: {loadBalancerSourceRanges: [10.0.0.0/8]}}, null]
+            - [{}, {tls: {secretRef: {name: t}}, service: {type: ClusterIP}}, null]
+            - [{connection: Direct, onlyNeededComponents: true}, *tls, null]
+            ",
+        )
+        .unwrap();
+        for [mut section, gateway, expected] in table {
+            section["templates"] = json!([{"name": "app", "spec": {"storage": "1Gi"}}]);
+            let cells = json!({"templates": [{"name": "a", "spec": {"multiGateway": gateway}}]});
+            let spec = json!({"cells": cells, "databases": section});
+            assert_eq!(patch_for(&spec)["cells"], expected, "{spec}");
+        }
+    }
+
     #[test]
     fn nothing_chooses_among_databases_that_share_the_gateways() {
         let templates = ["a", "b"].map(|name| json!({"name": name, "spec": {"storage": "1Gi"}}));
         let spec = json!({"databases": {"replaceLostInstances": true, "templates": templates}});
-        assert_eq!(patch_for(&spec), json!({}));
+        assert_eq!(patch_for(&spec).get("databases"), None);
         assert_eq!(behind_own_gateways(&serde_json::from_value(spec).unwrap()), ["a", "b"]);
     }
 }

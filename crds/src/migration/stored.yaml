@@ -20,6 +20,7 @@
       templates:
         - {name: app, spec: {pools: &pools [{cell: a, primary: {replicas: 3, dataVolumeClaimTemplate: *volume}}]}}
   patch:
+    cells: {keepGateways: true}
     databases:
       defaultDatabase: app
       images: {pgctld: "example.com/team/db:17"}
@@ -46,6 +47,7 @@
       templates: &with-owner
         - {name: app, spec: {pools: *pools, roles: [{name: app, access: owner}]}}
   patch:
+    cells: {keepGateways: true}
     databases:
       defaultDatabase: app
       ownersActAs: Group
@@ -76,6 +78,7 @@
       backupVolumeSize: 27Gi
       templates: [{name: app, spec: {pools: *pools}}]
   patch:
+    cells: {impliedLoadBalancers: true}
     databases: {connection: Gateway, replaceLostInstances: false}
 - release: "3468b493"
   spec:

@@ -4,6 +4,7 @@ use kube::ResourceExt;
 use kube::api::ObjectMeta;
 
 use super::collection::Children;
+use super::components::{admin_replicas, orchestrators_per_cell};
 use super::default_values;
 use super::gateway::{gateway, reads_port};
 use super::observability::pod_observability;
@@ -78,14 +79,6 @@ pub fn section_is_managed(spec: &MultigresClusterSpec, kind: ChildKind) -> bool 
 /// True if a section with this value of `managed` is managed, which is the default.
 pub fn is_managed(flag: Option<bool>) -> bool {
     flag.unwrap_or(true)
-}
-
-/// Number of orchestrators of a topology root in each cell.
-pub fn orchestrators_per_cell(spec: &MultigresClusterSpec) -> i32 {
-    let written = spec.orchestrator.as_ref().and_then(|section| section.spec.as_ref()?.replicas);
-    let is_light = spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true));
-    let has_spare = spec.cells.templates.len() == 1 && !is_light;
-    written.unwrap_or(if has_spare { defaults::SINGLE_CELL_ORCH_REPLICAS } else { defaults::ORCH_REPLICAS })
 }
 
 /// A cluster, and the values that all of its children share.
@@ -176,8 +169,8 @@ impl<'a> ChildResolver<'a> {
         let spec = MultiAdminSpec {
             cluster: self.name.clone(),
             global_topology: self.global_topology.clone(),
+            replicas: admin_replicas(self.spec, &template),
             image: template.image.unwrap_or_else(|| defaults::MULTIGRES_IMAGE.to_owned()),
-            replicas: template.replicas.unwrap_or(defaults::ADMIN_REPLICAS),
             resources: template.resources.unwrap_or_else(default_values::small_resources),
             placement: template.placement,
             pod_labels: template.pod_labels,

@@ -29,12 +29,13 @@ pub(super) fn clients_cell<'s, 'g>(
     (cell, spec.cells.templates.iter().find(|template| template.name == cell))
 }
 
-/// The user's certificate for the direct clients of a table group, which is that of its gateways.
+/// The user's certificate for the direct clients of a table group: that of its database, or else of its gateways.
 pub fn direct_tls<'s>(
     spec: &'s MultigresClusterSpec,
+    database: &'s DatabaseTemplateSpec,
     group: &TableGroupSource<'_>,
 ) -> Option<&'s GatewayTls> {
-    clients_cell(spec, group).1?.spec.multi_gateway.as_ref()?.tls.as_ref()
+    database.tls.as_ref().or_else(|| clients_cell(spec, group).1?.spec.multi_gateway.as_ref()?.tls.as_ref())
 }
 
 /// Number of the connections of an instance that its pooler may open.

@@ -1,5 +1,6 @@
 //! Resolves a gateway and its Service.
 
+use super::components::gateway_replicas;
 use super::default_values;
 use crate::v1alpha1::{
     CellTemplate, DatabaseTemplateSpec, Gateway, GatewayService, MultigresClusterSpec, Placement, ServiceType,
@@ -15,15 +16,16 @@ pub fn gateway(
     let mut template = cell.and_then(|cell| cell.spec.multi_gateway.clone()).unwrap_or_default();
     if let Some(database) = unit_of {
         let own = database.gateway.as_deref().cloned().unwrap_or_default();
-        template.replicas = own.replicas.or(template.replicas);
         template.resources = own.resources.or(template.resources);
         template.service =
             Some(unit_service(own.service.unwrap_or_default(), template.service.unwrap_or_default()));
+    } else if spec.cells.implied_load_balancers == Some(true) && template.may_imply_load_balancer() {
+        template.service.get_or_insert_default().type_ = Some(ServiceType::LoadBalancer);
     }
     let image = template.image.or_else(|| spec.cells.multi_gateway_image.clone());
     Gateway {
         image: image.unwrap_or_else(|| defaults::MULTIGRES_IMAGE.to_owned()),
-        replicas: template.replicas.unwrap_or(defaults::GATEWAY_REPLICAS),
+        replicas: gateway_replicas(spec, cell, unit_of),
         resources: template.resources.unwrap_or_else(default_values::small_resources),
         service: gateway_service(template.service.unwrap_or_default()),
         tls: template.tls,
@@ -80,7 +82,7 @@ pub fn claims_an_address(annotation: &str) -> bool {
 fn gateway_service(service: GatewayService) -> GatewayService {
     let has_reads = service.reads.unwrap_or(true);
     GatewayService {
-        type_: Some(service.type_.unwrap_or_default()),
+        type_: Some(service.resolved_type()),
         port: Some(service.port.unwrap_or(defaults::GATEWAY_SERVICE_PORT)),
         reads: has_reads.then_some(true),
         ..service
@@ -102,7 +104,40 @@ pub fn gateways_have_budget(placement: Option<&Placement>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, from_value, json};
+
     use super::*;
+
+    /// Each line has fields of the spec, the gateway of its cell, and the type of that Service.
+    #[test]
+    fn a_service_is_public_only_if_the_spec_says_so() {
+        let table: Vec<(Value, Value, ServiceType)> = serde_saphyr::from_str(
+            r"
+            - [{}, null, ClusterIP]
+            - [{}, {replicas: 2}, ClusterIP]
+            - [{}, &tls {tls: {secretRef: {name: t}}}, ClusterIP]
+            - [{}, &annotated {service: {annotations: {team: a}}}, ClusterIP]
+            - [{}, {service: {type: LoadBalancer}}, LoadBalancer]
+            - [{}, &ranges {service: {loadBalancerSourceRanges: [10.0.0.0/8]}}, LoadBalancer]
+            - [{}, {service: {annotations: {networking.gke.io/load-balancer-type: Internal}}}, LoadBalancer]
+            - [{}, {service: {annotations: {metallb.io/loadBalancerIPs: 10.0.0.1}}}, LoadBalancer]
+            - [{}, {service: {type: NodePort, loadBalancerSourceRanges: [10.0.0.0/8]}}, NodePort]
+            - [{databases: {onlyNeededComponents: true}}, *ranges, ClusterIP]
+            - [&implied {cells: {impliedLoadBalancers: true}}, *tls, LoadBalancer]
+            - [*implied, *annotated, LoadBalancer]
+            - [*implied, {replicas: 2}, ClusterIP]
+            - [*implied, {tls: {secretRef: {name: t}}, service: {type: ClusterIP}}, ClusterIP]
+            ",
+        )
+        .unwrap();
+        for (mut written, own, expected) in table {
+            written["cells"]["templates"] = json!([{"name": "a", "spec": {"multiGateway": own}}]);
+            let spec: MultigresClusterSpec = from_value(written.clone()).unwrap();
+            let type_of = |unit_of| gateway(&spec, spec.cells.templates.first(), unit_of).service.type_;
+            assert_eq!(type_of(None), Some(expected), "{written}");
+            assert_eq!(type_of(Some(&DatabaseTemplateSpec::default())), Some(ServiceType::ClusterIP));
+        }
+    }
 
     #[test]
     fn a_unit_inherits_only_annotations_that_fit_a_further_service() {

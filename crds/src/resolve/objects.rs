@@ -246,7 +246,7 @@ fn each_of_database(
         if is_direct {
             of_shard("Service", base.primary());
             of_shard("Service", base.standbys());
-            if direct_tls(spec, source).is_none() {
+            if direct_tls(spec, &template.spec, source).is_none() {
                 of_shard("Secret", base.server_tls());
             }
         }

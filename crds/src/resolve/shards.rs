@@ -70,7 +70,8 @@ impl ChildResolver<'_> {
             force_rollout_at: self.spec.force_rollout_at.clone(),
             primary_preference: spec.primary_preference.clone(),
             switchover: None,
-            direct_access: has_access.then(|| ShardAccess { tls: direct_tls(self.spec, group).cloned() }),
+            direct_access: has_access
+                .then(|| ShardAccess { tls: direct_tls(self.spec, spec, group).cloned() }),
             connection: Some(connection(self.spec, spec)),
             primary_service: is_direct.then(|| spec.primary_service.clone().unwrap_or_default()),
             shard: range,
@@ -165,8 +166,7 @@ impl ChildResolver<'_> {
             reads_port: reads_port(&service)
                 .map(|reads| if shard.durability_policy.is_single() { port } else { reads }),
             tls: tls.is_some(),
-            without_gateway: replicas == 0
-                && self.spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true)),
+            without_gateway: replicas == 0,
             roles: database.spec.roles.clone(),
             owners_act_as: Some(self.spec.owners_act_as()),
             lead: None,

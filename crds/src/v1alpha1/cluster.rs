@@ -15,7 +15,7 @@ use super::backup::Backup;
 use super::changes::ChangePolicy;
 use super::common::*;
 use super::databases::{DatabaseTemplate, DatabaseTemplateSpec, DatabasesSection};
-use super::gateway::{GatewayService, GatewayTls};
+use super::gateway::{GatewayService, GatewayTls, ServiceType};
 use super::pods::*;
 use super::primaries::Switchover;
 use super::roles::OwnersActAs;
@@ -100,7 +100,7 @@ pub struct MultigresClusterSpec {
     /// The topology server: an etcd through which the components of the cluster find each other. Default: a managed one.
     #[serde(default = "GlobalTopoServer::absent")]
     pub global_topo_server: GlobalTopoServer,
-    /// The admin server. If absent, defaults apply.
+    /// The admin server. By default, none runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<AdminSection>,
     /// The orchestrators, which elect a primary if the operator does not. If absent, defaults apply.
@@ -210,6 +210,11 @@ impl MultigresClusterSpec {
     /// The database with a name.
     pub fn database(&self, name: &str) -> Option<&DatabaseTemplate> {
         self.databases.as_ref()?.templates.iter().find(|template| template.name == name)
+    }
+
+    /// True if only a number of replicas starts a component that no database needs.
+    pub fn has_only_needed_components(&self) -> bool {
+        self.databases.as_ref().is_some_and(|section| section.only_needed_components == Some(true))
     }
 
     /// True if the lost volumes of a database are replaced.
@@ -348,7 +353,7 @@ pub struct AdminTemplate {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Number of pods. Default: 1.
+    /// Number of pods. Default: 0. Without `databases.onlyNeededComponents`, any other field but `image` makes it 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 10))]
     pub replicas: Option<i32>,
@@ -391,8 +396,8 @@ pub struct OrchestratorTemplate {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Number of pods in each cell. Default: 1, or 2 in a cluster with one cell. It is always 1 with
-    /// `databases.onlyNeededComponents`.
+    /// Number of pods in each cell. Default: 0 if all databases are single instances. Otherwise 1, or 2 in a cluster with
+    /// one cell and without `databases.onlyNeededComponents`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 3))]
     pub replicas: Option<i32>,
@@ -427,6 +432,14 @@ pub struct CellsSection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub multi_gateway_image: Option<String>,
+    /// Runs the gateways also while no connection Secret leads to them, for clients that still have their address.
+    /// Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_gateways: Option<bool>,
+    /// Gives a load balancer to each gateway that has `tls` or any annotation of its Service, and no `service.type`.
+    /// Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub implied_load_balancers: Option<bool>,
     /// One template per cell.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 50))]
@@ -449,7 +462,7 @@ pub struct CellTemplate {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CellTemplateSpec {
-    /// The gateway, through which PostgreSQL clients connect.
+    /// The gateway, through which PostgreSQL clients connect. If absent, it runs only if a connection Secret leads to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub multi_gateway: Option<GatewayTemplate>,
     /// A separate topology server for this cell. Default: the global one.
@@ -480,7 +493,7 @@ pub struct GatewayTemplate {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Number of gateway pods. Default: 2.
+    /// Number of gateway pods. Default: 2. With `databases.onlyNeededComponents`, it is 0 unless a connection Secret leads to them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 100))]
     pub replicas: Option<i32>,
@@ -504,6 +517,16 @@ pub struct GatewayTemplate {
     /// Lets an autoscaler scale the gateways' Deployment. `replicas` is then only the initial number. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub autoscaled: Option<bool>,
+}
+
+impl GatewayTemplate {
+    /// True if `cells.impliedLoadBalancers` changes the type of its Service.
+    pub fn may_imply_load_balancer(&self) -> bool {
+        let default = GatewayService::default();
+        let service = self.service.as_ref().unwrap_or(&default);
+        let is_inside = service.type_.is_none() && service.resolved_type() == ServiceType::ClusterIP;
+        is_inside && (self.tls.is_some() || !service.annotations.is_empty())
+    }
 }
 
 /// A cell's own topology server. Set either `managedSpec` or `external`.

@@ -36,7 +36,7 @@ impl PrimaryService {
     /// The settings with their defaults, in the form that rules and builders know from gateways.
     pub fn exposure(&self) -> GatewayService {
         GatewayService {
-            type_: Some(self.type_.unwrap_or(ServiceType::ClusterIP)),
+            type_: Some(self.type_.unwrap_or_default()),
             annotations: self.annotations.clone(),
             load_balancer_source_ranges: self.load_balancer_source_ranges.clone(),
             ..GatewayService::default()

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::backup::{Backup, RestoreFrom};
 use super::common::*;
 use super::connection::{Connection, PrimaryService};
+use super::gateway::GatewayTls;
 use super::import::ImportFrom;
 use super::logins::{HbaRule, SecretMetadata};
 use super::pods::*;
@@ -74,8 +75,8 @@ pub struct DatabasesSection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub replace_lost_instances: Option<bool>,
-    /// Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
-    /// The Services of gateways have the type `ClusterIP`. A new cluster gets true if it has no `cells.templates`, or a
+    /// Changes some defaults: only `replicas` starts an admin server or gateways that no Secret needs, only `service.type`
+    /// exposes gateways, and a cell has one orchestrator. A new cluster gets true if it has no `cells.templates`, or a
     /// database with `cells`. Default otherwise: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
@@ -257,6 +258,10 @@ pub struct DatabaseTemplateSpec {
     /// The Service that leads to the primary of each shard. It exists if the database or a role has `connection: Direct`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary_service: Option<Box<PrimaryService>>,
+    /// Your own certificate for direct clients, with the name `*.NAMESPACE.svc`. Setting it restarts the instances.
+    /// Default: `multiGateway.tls` of the primary's cell, or else a certificate of the operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<GatewayTls>,
     /// Direct connections to a database with `connection: Gateway`: for dumps, replication and bulk loads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub direct_access: Option<DirectAccess>,
@@ -301,7 +306,7 @@ pub struct FurtherDatabase {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DirectAccess {
     /// Adds the address of the instances to the connection Secrets, and lets the clients of the gateways connect to
-    /// it. If the gateways have a certificate, the instances restart to get it. Default: false.
+    /// it. If the database or its gateways have `tls`, the instances restart to get the certificate. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
 }

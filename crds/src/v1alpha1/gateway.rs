@@ -1,4 +1,4 @@
-//! The Service and the certificate of a cell's gateway.
+//! The Services and the certificates that clients see.
 
 use kube::KubeSchema;
 use schemars::JsonSchema;
@@ -10,7 +10,8 @@ use super::common::{LocalObjectReference, StringMap};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GatewayService {
-    /// Type of the Service. Default: `LoadBalancer`.
+    /// Type of the Service. Default: `ClusterIP`. Without `databases.onlyNeededComponents`, source ranges or an annotation
+    /// with `balancer` in its key make it `LoadBalancer`.
     #[serde(default, skip_serializing_if = "Option::is_none", rename = "type")]
     pub type_: Option<ServiceType>,
     /// Port on which PostgreSQL clients connect. Default: 5432.
@@ -35,13 +36,22 @@ pub struct GatewayService {
     pub load_balancer_source_ranges: Vec<String>,
 }
 
+impl GatewayService {
+    /// The written type, or else the one that the other fields ask for.
+    pub fn resolved_type(&self) -> ServiceType {
+        let configures_balancer = !self.load_balancer_source_ranges.is_empty()
+            || self.annotations.keys().any(|key| key.to_ascii_lowercase().contains("balancer"));
+        self.type_.or(configures_balancer.then_some(ServiceType::LoadBalancer)).unwrap_or_default()
+    }
+}
+
 /// Type of a Service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[expect(missing_docs, reason = "variant docs would replace the enum by a `oneOf` in the schema")]
 pub enum ServiceType {
+    #[default]
     ClusterIP,
     NodePort,
-    #[default]
     LoadBalancer,
 }
 
@@ -75,7 +85,7 @@ impl IpFamilyPolicy {
     }
 }
 
-/// The certificate that gateways present to PostgreSQL clients.
+/// The certificate that gateways or instances present to PostgreSQL clients.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GatewayTls {

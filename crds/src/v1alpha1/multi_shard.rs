@@ -258,7 +258,7 @@ pub struct DatabaseRecord {
     /// True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
-    /// True if no gateway runs, because none is needed. The connection Secrets then name none.
+    /// True if no gateway runs. The connection Secrets then name none.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_gateway: bool,
     /// True while an upgrade restarts the instances for direct clients. The connection Secrets still lead to the gateway.

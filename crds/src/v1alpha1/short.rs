@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::*;
 use crate::defaults;
-use crate::resolve::{connection, is_managed, is_single};
+use crate::resolve::is_managed;
 
 impl Serialize for MultigresClusterSpec {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -27,8 +27,8 @@ impl<'de> Deserialize<'de> for MultigresClusterSpec {
         databases(&mut spec.databases).for_each(|database| pools::write_out(database, &cell));
         place_pools(&mut spec);
         claims::complete(&mut spec, class.as_ref());
-        if has_only_needed(&spec) {
-            leave_out_components(&mut spec);
+        if spec.has_only_needed_components() {
+            spec.cells.templates.iter_mut().for_each(keep_inside);
         }
         Ok(spec)
     }
@@ -53,7 +53,7 @@ fn only_cell(cells: &CellsSection) -> String {
 
 /// Puts the pools without a cell into the only one, which is added if there is none.
 fn place_pools(spec: &mut MultigresClusterSpec) {
-    let mut is_wanted = has_only_needed(spec);
+    let mut is_wanted = spec.has_only_needed_components();
     let mut places = Vec::new();
     for database in databases(&mut spec.databases) {
         // Such a database is refused, and a missing cell would be the wrong advice.
@@ -65,7 +65,6 @@ fn place_pools(spec: &mut MultigresClusterSpec) {
     let cells = &mut spec.cells;
     if is_wanted && cells.templates.is_empty() && is_managed(cells.managed) {
         cells.templates.push(CellTemplate { name: defaults::CELL.to_owned(), ..CellTemplate::default() });
-        keep_inside(&mut cells.templates[0]);
     }
     if let [only] = cells.templates.as_slice() {
         for cell in places.into_iter().filter(|cell| cell.is_empty()) {
@@ -74,33 +73,10 @@ fn place_pools(spec: &mut MultigresClusterSpec) {
     }
 }
 
-fn has_only_needed(spec: &MultigresClusterSpec) -> bool {
-    spec.databases.as_ref().is_some_and(|it| it.only_needed_components == Some(true))
-}
-
+/// Lets no other field of a gateway choose the type of its Service.
 fn keep_inside(cell: &mut CellTemplate) {
-    let service = cell.spec.multi_gateway.get_or_insert_default().service.get_or_insert_default();
-    service.type_.get_or_insert(ServiceType::ClusterIP);
-}
-
-fn leave_out_components(spec: &mut MultigresClusterSpec) {
-    let all = || spec.databases.iter().flat_map(|section| &section.templates).map(|template| &template.spec);
-    let needs_gateways = all().any(|it| Connection::Gateway.is_used(connection(spec, it), &it.roles));
-    let needs_orchestrators = !all().all(is_single);
-    let admin = spec.admin.get_or_insert_default();
-    if is_managed(admin.managed) {
-        admin.spec.get_or_insert_default().replicas.get_or_insert(0);
-    }
-    let orchestrator = spec.orchestrator.get_or_insert_default();
-    if is_managed(orchestrator.managed) && !needs_orchestrators {
-        orchestrator.spec.get_or_insert_default().replicas.get_or_insert(0);
-    }
-    for cell in &mut spec.cells.templates {
-        keep_inside(cell);
-        let gateway = cell.spec.multi_gateway.get_or_insert_default();
-        if !needs_gateways && gateway.autoscaled != Some(true) {
-            gateway.replicas.get_or_insert(0);
-        }
+    if let Some(gateway) = &mut cell.spec.multi_gateway {
+        gateway.service.get_or_insert_default().type_.get_or_insert(ServiceType::ClusterIP);
     }
 }
 
@@ -192,26 +168,5 @@ mod tests {
         assert_eq!(classes(json!({"filesystem": {"persistentVolumeName": "former"}})), ["fast"; 3]);
         assert_eq!(classes(claim(json!({"storageClassName": "cheap"}))), ["fast", "fast", "cheap"]);
         assert_eq!(classes(claim(json!({"accessModes": ["ReadWriteMany"]}))), ["fast", "fast", ""]);
-    }
-
-    #[test]
-    fn a_short_cluster_has_one_orchestrator() {
-        assert_eq!(crate::resolve::orchestrators_per_cell(&read(&json!({"storage": "1Gi"}), &json!({}))), 1);
-    }
-
-    #[test]
-    fn only_needed_components_run() {
-        let role = json!([{"name": "web", "access": "owner", "connection": "Gateway"}]);
-        for (database, expected) in [
-            (json!({"storage": "1Gi"}), [Some(0), None, Some(0)]),
-            (json!({"storage": "1Gi", "instances": 1}), [Some(0); 3]),
-            (json!({"storage": "1Gi", "roles": role}), [Some(0), None, None]),
-        ] {
-            let spec = read(&database, &json!({}));
-            let admin = spec.admin.and_then(|it| it.spec?.replicas);
-            let orchestrators = spec.orchestrator.and_then(|it| it.spec?.replicas);
-            let gateways = spec.cells.templates[0].spec.multi_gateway.as_ref().unwrap().replicas;
-            assert_eq!([admin, orchestrators, gateways], expected, "{database}");
-        }
     }
 }

@@ -1,4 +1,4 @@
-//! Direct access: clients connect to PostgreSQL itself, which has the certificate of the gateways or one of the operator.
+//! Direct access: clients connect to PostgreSQL itself, which has the user's certificate or one of the operator.
 
 use k8s_openapi::api::core::v1::{Volume, VolumeMount};
 use multigres_certs::{Peers, Timing};

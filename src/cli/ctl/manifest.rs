@@ -34,14 +34,7 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
 
 /// The manifest of a stored cluster, in which no database is short.
 fn long_form(stored: &Value) -> serde_json::Result<Value> {
-    let mut spec = json!(serde_json::from_value::<MultigresClusterSpec>(stored["spec"].clone())?);
-    // Reading has also left out the components that are not needed. They must still start once they are.
-    for section in ["admin", "orchestrator"] {
-        restore(&mut spec, &stored["spec"], &format!("/{section}/spec/replicas"));
-    }
-    for index in 0..spec["cells"]["templates"].as_array().map_or(0, Vec::len) {
-        restore(&mut spec, &stored["spec"], &format!("/cells/templates/{index}/spec/multiGateway/replicas"));
-    }
+    let spec = json!(serde_json::from_value::<MultigresClusterSpec>(stored["spec"].clone())?);
     let mut metadata = stored["metadata"].as_object().cloned().unwrap_or_default();
     metadata.retain(|field, _| ["name", "namespace", "labels", "annotations"].contains(&field.as_str()));
     if let Some(Value::Object(annotations)) = metadata.get_mut("annotations") {
@@ -51,16 +44,6 @@ fn long_form(stored: &Value) -> serde_json::Result<Value> {
     Ok(
         json!({"apiVersion": stored["apiVersion"], "kind": stored["kind"], "metadata": metadata, "spec": spec}),
     )
-}
-
-/// Removes a field that the stored spec lacks.
-fn restore(spec: &mut Value, stored: &Value, pointer: &str) {
-    if let Some((parent, field)) = pointer.rsplit_once('/')
-        && stored.pointer(pointer).is_none_or(Value::is_null)
-        && let Some(Value::Object(fields)) = spec.pointer_mut(parent)
-    {
-        fields.remove(field);
-    }
 }
 
 #[cfg(test)]

@@ -136,6 +136,8 @@ mod tests {
     fn the_restored_cluster_has_all_table_groups_and_is_exposed_no_further() {
         let mut cluster: MultigresCluster =
             serde_saphyr::from_str(include_str!("../../../tests/samples/tablegroups-cluster.yaml")).unwrap();
+        let exposed = serde_json::json!({"service": {"type": "LoadBalancer"}});
+        cluster.spec.cells.templates[0].spec.multi_gateway = serde_json::from_value(exposed).unwrap();
         for default_database in [Some("other"), None] {
             cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
             let restored = manifest(&cluster, "production_db", "again", None).unwrap();
@@ -148,6 +150,7 @@ mod tests {
             assert!(databases.get("defaultDatabase").is_none());
             let service = &restored["spec"]["cells"]["templates"][0]["spec"]["multiGateway"]["service"];
             assert_eq!(service["type"] == "ClusterIP", default_database.is_some(), "{service}");
+            assert_eq!(restored["spec"]["cells"]["templates"][1]["spec"].get("multiGateway"), None);
         }
     }
 }

@@ -97,7 +97,9 @@ pub fn manifest(
     // The database gets the gateways of the cells, which must not expose it further than its own did.
     if resolve::default_database(&cluster.spec) != Some(database) {
         let unit_of = databases.templates.first().map(|template| &template.spec);
-        for cell in &mut spec.cells.templates {
+        let has_own = unit_of.is_some_and(|database| database.gateway.is_some());
+        // A cell that gets a `multiGateway` also gets its pods.
+        for cell in spec.cells.templates.iter_mut().filter(|it| has_own || it.spec.multi_gateway.is_some()) {
             let service = resolve::gateway(&cluster.spec, Some(cell), unit_of).service;
             cell.spec.multi_gateway.get_or_insert_default().service = Some(service);
         }

@@ -47,10 +47,16 @@ pub async fn certificate(cell: &MultiCell, cx: &Context, report: &mut Report) ->
     ));
     let reading =
         check(cell, cx, &cx.memory.read_secrets, &tls.secret_ref.name, before, event, of_certificate).await;
-    let now = SystemTime::from(cx.clock.now().0);
-    let ending = reading.as_ref().filter(|reading| reading.warns_from.is_some_and(|from| from <= now));
-    report.conditions.extend(ending.and_then(|reading| expiring(&reading.secret)));
+    report.conditions.extend(reading.as_ref().and_then(|it| expiring(it, cx.clock.now().0.into())));
     in_use(reading, before, window, report)
+}
+
+/// The condition of a shard whose instances present a certificate of the user that expires soon. They load a renewed one
+/// by themselves.
+pub async fn expiring_certificate(shard: &MultiShard, cx: &Context) -> Option<ConditionState> {
+    let name = &shard.spec.certificate().filter(|_| !shard.spec.paused)?.name;
+    let reading = check(shard, cx, &cx.memory.server_secrets, name, None, None, of_certificate).await?;
+    expiring(&reading, cx.clock.now().0.into())
 }
 
 /// The certificate that pods are to be started with: the one that was read, unless its renewal waits for a window.
@@ -193,10 +199,11 @@ fn value<'a>(secret: &'a Secret, key: &str) -> Option<&'a [u8]> {
     secret.data.as_ref()?.get(key).map(|value| value.0.as_slice())
 }
 
-fn expiring(secret: &ReadSecret) -> Option<ConditionState> {
+fn expiring(reading: &Reading, now: SystemTime) -> Option<ConditionState> {
+    let secret = reading.warns_from.filter(|from| *from <= now).map(|_| &reading.secret)?;
     let Time(end) = secret.expires.as_ref()?;
     let message = format!(
-        "The certificate in Secret {} expires on {}. Renew it; the gateways are then replaced.",
+        "The certificate in Secret {} expires on {}. Renew it in that Secret.",
         secret.name,
         end.strftime("%Y-%m-%d at %H:%M UTC")
     );
@@ -252,7 +259,8 @@ mod tests {
             let reading = of_certificate("uid", &secret("a", &values)).unwrap();
             let left = issued.not_after().duration_since(reading.warns_from.unwrap()).unwrap();
             assert!((earliest..=latest).contains(&left), "{lifetime:?}: {left:?}");
-            let message = expiring(&reading.secret).unwrap().message;
+            assert!(expiring(&reading, now).is_none());
+            let message = expiring(&reading, issued.not_after()).unwrap().message;
             assert!(message.starts_with("The certificate in Secret a expires on 2027-"), "{message}");
         }
     }

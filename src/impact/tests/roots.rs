@@ -11,7 +11,7 @@ fn with(default: Option<&str>, databases: &[&str]) -> Value {
     let templates: Vec<Value> = databases.iter().map(|name| json!({"name": name, "spec": spec})).collect();
     json!({"metadata": {"name": "c", "namespace": "n"}, "spec": {
         "globalTopoServer": {"rootPath": "/m"},
-        "cells": {"templates": [{"name": "east", "spec": {}}]},
+        "cells": {"templates": [{"name": "east", "spec": {"multiGateway": {"service": {"type": "LoadBalancer"}}}}]},
         "orchestrator": {"spec": {"replicas": 1}},
         "databases": {"defaultDatabase": default, "backupServer": false, "templates": templates},
     }})
@@ -126,7 +126,7 @@ fn the_etcd_of_a_cell_follows_the_section_of_the_cells() {
         ["etcd east: 3 pods restart one at a time (image 1 → 2)"]
     );
     assert_eq!(
-        after(|cells| cells["templates"][0]["spec"] = json!({})),
+        after(|cells| cells["templates"][0]["spec"]["topoServer"] = Value::Null),
         ["etcd east removed: 3 pods deleted, 3 volumes deleted (Delete)"]
     );
     assert_eq!(

@@ -424,6 +424,11 @@ pub const SCENARIOS: &[Scenario] = &[
         .on(NodeOptions::default),
     scenario!(clients::pgbouncer_pools_as_its_page_says, "Clients connect through PgBouncer")
         .on(clients::with_pgbouncer),
+    scenario!(
+        renewal::postgresql_presents_the_certificate_of_its_database,
+        "A database has its own certificate"
+    )
+    .on(nodes::workers),
     soak!(idle_cost::idle_clusters_are_compared, "The start and the CPU time of idle clusters")
         .on(nodes::workers),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),

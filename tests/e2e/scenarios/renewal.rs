@@ -1,4 +1,4 @@
-//! The certificate of a gateway is renewed in its Secret, as cert-manager does it.
+//! The certificate of a gateway or a database is renewed in its Secret, as cert-manager does it.
 
 use std::time::{Duration, Instant};
 
@@ -10,8 +10,9 @@ use testbed::pki::{Authority, Identity};
 use tokio::time::{sleep, timeout};
 
 use super::logins::{finish, written};
+use super::nodes::short_form;
 use crate::bench::Bench;
-use crate::cluster::{INTERVAL, Manifest, POSTGRES};
+use crate::cluster::{Cluster, INTERVAL, Manifest, POSTGRES, create_namespace, patiently};
 use crate::connection::Connection;
 use crate::episode::Episode;
 use crate::journal::{Gateway, Journal};
@@ -79,7 +80,37 @@ pub async fn clients_get_a_renewed_certificate(bench: &mut Bench) -> anyhow::Res
     cluster.show(&["delete", "secret", SECRET]).await.map(drop)
 }
 
-/// Writes a certificate to the Secret of the gateway.
+/// The manifest of the README with a certificate. Its role verifies that one, and then a renewed one.
+pub async fn postgresql_presents_the_certificate_of_its_database(bench: &mut Bench) -> anyhow::Result<()> {
+    let (node, short, authority) = (&bench.node, short_form()?, Authority::new()?);
+    let Manifest { namespace, database, .. } = short;
+    let tls = format!("instances: 3\n        tls: {{secretRef: {{name: {SECRET}}}}}");
+    let manifest = Manifest { text: short.text.replace("instances: 3", &tls), ..short };
+    let names = format!("*.{namespace}.svc");
+    let (trusted, host) = (authority.identity().certificate, names.replace('*', "any"));
+    create_namespace(node, namespace).await?;
+    store(&node.kubectl(), namespace, &authority.server_named(&[&names])?).await?;
+    let verifying = |login: Gateway| login.verifying(&trusted, &host);
+    let cluster = Cluster::serving_with(node, &bench.report, manifest, verifying).await?;
+    cluster.ready().await?;
+    let pods = cluster.show(&["get", "pods", "-o", "name"]).await?;
+    ensure!(!pods.contains("multigateway") && !pods.contains("multiadmin"), "these run: {pods}");
+
+    let owner = Connection::of_role(cluster.client(), &cluster.manifest, "web").await?;
+    let port = node.forward_service(namespace, &owner.own_service(), POSTGRES).await?;
+    let without_tls = Gateway::new(port, database, owner.keys["password"].clone()).of("web", TABLE);
+    let session = verifying(without_tls.clone())?.connect().await?;
+    session.batch_execute("create table of_the_owner ()").await?;
+    ensure!(without_tls.connect().await.is_err(), "PostgreSQL accepts clients without TLS");
+
+    let renewed = without_tls.verifying(&trusted, "renewed.test")?;
+    ensure!(renewed.connect().await.is_err(), "the first certificate has the name of the renewed one");
+    store(&node.kubectl(), namespace, &authority.server_named(&[&names, "renewed.test"])?).await?;
+    patiently(|| renewed.connect()).await?;
+    session.batch_execute("table of_the_owner").await.context("the renewal has ended a session")
+}
+
+/// Writes a certificate to the Secret that the manifests name.
 pub async fn store(kubectl: &Kubectl, namespace: &str, server: &Identity) -> anyhow::Result<()> {
     let secret = json!({
         "apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/tls",

@@ -260,12 +260,13 @@ pub const ADOPTED: &[Case] = &[
 #[tokio::test]
 async fn the_rules_for_adopted_children_apply() {
     let namespace = Installation::shared().await.namespace("rules-adoption").await;
-    let (clusters, cluster) = (namespace.clusters().dry_run(), sound_as("alone"));
+    let (clusters, mut cluster) = (namespace.clusters().dry_run(), sound_as("alone"));
     for (_, kind, edit, _) in ADOPTED {
         let mut child = sound(*kind);
         child["metadata"]["namespace"] = namespace.name.clone().into();
         namespace.resource(kind.1).create(&edited(child, *edit)).await.allowed();
     }
+    cluster["spec"]["admin"] = json!({"spec": {"replicas": 1}});
     let expected: Vec<Cause> = ADOPTED.iter().flat_map(|(_, _, _, causes)| *causes).copied().collect();
     let all = || async {
         Some(clusters.create(&cluster).await).filter(|answer| answer.causes().len() == expected.len())

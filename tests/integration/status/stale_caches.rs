@@ -58,7 +58,7 @@ async fn a_change_is_not_reported_as_done_while_the_caches_lack_it() {
     namespace.opt_out(true).await;
     namespace.must(&["delete", "multiadmin", "small-admin"]).await;
     namespace.opt_out(false).await;
-    let two_admins = format!("{SMALL}  admin: {{spec: {{replicas: 2}}}}\n");
+    let two_admins = SMALL.replace("admin: {spec: {replicas: 1}}", "admin: {spec: {replicas: 2}}");
     assert_eq!(apply_unfinished(&namespace, &two_admins).await, ["True", "Unknown", "True", "True"]);
     catch_up(&watches).await;
 

@@ -259,6 +259,7 @@ fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
             }
         }
         primary_service(&path, spec.primary_service.as_deref(), visit);
+        gateway_tls(&path, spec.tls.as_ref(), visit);
         backups(&path, spec.backup.as_ref(), visit);
         restore(&path, spec.restore_from.as_deref(), visit);
         import(&path, spec.import_from.as_deref(), visit);

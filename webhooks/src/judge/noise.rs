@@ -66,10 +66,14 @@ mod tests {
         report.warnings.iter().map(|warning| warning.rule.unwrap_or("none")).collect()
     }
 
+    /// The small cluster with a load balancer that is open to everybody.
+    fn open() -> Value {
+        edited(small(), &[edit(SHORT, "/spec/primaryService", json!({"type": "LoadBalancer"}))])
+    }
+
     #[test]
     fn an_update_repeats_only_warnings_about_data() {
-        let old =
-            edited(small(), &[edit(SHORT, "/spec/postgresql", json!({"parameters": {"fsync": "off"}}))]);
+        let old = edited(open(), &[edit(SHORT, "/spec/postgresql", json!({"parameters": {"fsync": "off"}}))]);
         assert!(warned(&old, None).is_superset(&["W10", "W31"].into()));
         let paused = edited(old.clone(), &[edit("/spec", "/paused", json!(true))]);
         assert_eq!(warned(&paused, Some(&old)), ["W23", "W31"].into());
@@ -80,8 +84,8 @@ mod tests {
     #[test]
     fn an_annotation_acknowledges_warnings() {
         let with =
-            |ids: &str| edited(small(), &[edit("/metadata", "/annotations", json!({ACKNOWLEDGE: ids}))]);
-        let all = warned(&small(), None);
+            |ids: &str| edited(open(), &[edit("/metadata", "/annotations", json!({ACKNOWLEDGE: ids}))]);
+        let all = warned(&open(), None);
         assert_eq!(&all - &warned(&with("w10, W06,W31"), None), ["W06", "W10"].into());
         assert_eq!(warned(&with(&RETIRED.join(",")), None), all);
         assert_eq!(&warned(&with("W1O"), None) - &all, ["none"].into());

@@ -184,7 +184,7 @@ impl Wording {
 /// Removes the derived names from the lines of a plan, if the cluster was created in the short form. This is for callers that have
 /// only the typed cluster, in which the pools are already written out.
 pub fn without_derived_names(cluster: &MultigresCluster, lines: Vec<String>) -> Vec<String> {
-    let databases = cluster.spec.databases.as_ref().filter(|it| it.only_needed_components == Some(true));
+    let databases = cluster.spec.databases.as_ref().filter(|_| cluster.spec.has_only_needed_components());
     let Some(databases) = databases else { return lines };
     let cells = cluster.spec.cells.templates.iter().map(|cell| cell.name.as_str()).collect();
     let mut wording = Wording::default();

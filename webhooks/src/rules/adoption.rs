@@ -322,7 +322,7 @@ mod tests {
             // Mutable fields are changed.
             (
                 There::with(MultiCell, &spec("/multiGateway/replicas", json!(5))),
-                &["MultiCell \"c-a\" spec.multiGateway.replicas: 5 → 2"],
+                &["MultiCell \"c-a\" spec.multiGateway.replicas: 5 → 0"],
             ),
             (
                 There::with(MultiCell, &spec("/podLabels", json!({"a": "b"}))),

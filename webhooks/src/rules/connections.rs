@@ -38,17 +38,18 @@ fn gateways_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// `primaryService` has an effect only if the database or one of its roles has `connection: Direct`, and `directAccess.enabled: false` only if none has.
+    /// `primaryService` has an effect only if the database or one of its roles has `connection: Direct`, and `directAccess.enabled: false` only if none has. `tls` needs that or `directAccess`.
     W44 = cluster: ignored
 );
 
 fn ignored(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
         let spec = &database.template.spec;
-        let is_closed = spec.direct_access.is_some_and(|access| access.enabled == Some(false));
+        let has_access = spec.direct_access.and_then(|access| access.enabled);
         let (field, relation) = match is_direct(cx.new.spec(), spec) {
-            true if is_closed => ("directAccess", "with"),
+            true if has_access == Some(false) => ("directAccess", "with"),
             false if spec.primary_service.is_some() => ("primaryService", "without"),
+            false if spec.tls.is_some() && has_access != Some(true) => ("tls", "without"),
             _ => return,
         };
         let name = quote(&database.template.name);
@@ -58,15 +59,17 @@ fn ignored(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// With `connection: Direct`, PostgreSQL presents the certificate of the gateways, under other host names. Clients that verify it need these names in it, and node-postgres always verifies it.
+    /// With `connection: Direct`, a database without its own `tls` presents the certificate of the gateways, under other host names. Clients that verify it need these names in it, and node-postgres always verifies it.
     W45 = cluster: certificate_names
 );
 
 fn certificate_names(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let (cluster, mut is_shared) = (cx.new.spec(), false);
     cx.new.each_database(|_, database| {
-        is_shared |= is_direct(cluster, &database.template.spec)
-            && database.groups.iter().any(|group| direct_tls(cluster, group).is_some());
+        let spec = &database.template.spec;
+        is_shared |= is_direct(cluster, spec)
+            && spec.tls.is_none()
+            && database.groups.iter().any(|group| direct_tls(cluster, spec, group).is_some());
     });
     if is_shared && manages_databases(&cx.new) {
         report.warn("direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45");
@@ -79,7 +82,30 @@ mod tests {
 
     use super::RISK;
     use crate::engine::testing::create;
-    use crate::testing::{SHORT, edit};
+    use crate::testing::{FULL, SHORT, edit};
+
+    #[test]
+    fn the_certificate_of_a_database_is_only_for_direct_clients() {
+        let tls = || json!({"secretRef": {"name": "t"}});
+        let own = |database| edit(database, "/spec/tls", tls());
+        let pooled = || edit(SHORT, "/spec/connection", json!("Gateway"));
+        let access = edit(SHORT, "/spec/directAccess", json!({"enabled": true}));
+        let ignored = "database \"short\": tls is ignored without connection: Direct; remove it";
+        create(
+            "W44",
+            &[
+                (vec![own(SHORT)], &[]),
+                (vec![own(SHORT), pooled()], &[ignored]),
+                (vec![own(SHORT), pooled(), access], &[]),
+            ],
+        );
+        let of_gateway = || edit("/spec/cells/templates", "/0/spec", json!({"multiGateway": {"tls": tls()}}));
+        let shared = "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45";
+        create(
+            "W45",
+            &[(vec![of_gateway(), own(SHORT)], &[shared]), (vec![of_gateway(), own(SHORT), own(FULL)], &[])],
+        );
+    }
 
     #[test]
     fn any_number_of_secrets_that_lead_to_gateways_cause_one_warning() {

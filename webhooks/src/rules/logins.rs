@@ -145,7 +145,7 @@ fn locked_roles(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// The certificate of a gateway expires soon, according to the status of the cluster.
+    /// The certificate of a gateway or a database expires soon, according to the status of the cluster.
     L04 = cluster: expiring_certificates
 );
 
@@ -153,7 +153,8 @@ fn expiring_certificates(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let Some(status) = cx.old.as_ref().and_then(|old| old.cluster.status.as_ref()) else { return };
     let mut gateways =
         cx.new.spec().cells.templates.iter().filter_map(|cell| cell.spec.multi_gateway.as_ref());
-    let uses_tls = gateways.any(|gateway| gateway.tls.is_some());
+    let uses_tls = gateways.any(|gateway| gateway.tls.is_some())
+        || cx.new.databases.iter().any(|database| database.template.spec.tls.is_some());
     let expiring = condition(&status.conditions, CERTIFICATE_EXPIRING);
     if let Some(condition) = expiring.filter(|condition| uses_tls && condition.status == "True") {
         report.warn(&condition.message);

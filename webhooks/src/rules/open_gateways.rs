@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use multigres_crds::defaults::CELL;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::range::{ANNOTATION, Range};
 use multigres_crds::resolve::{self, section_is_managed};
-use multigres_crds::v1alpha1::{CellTemplate, GatewayService, ServiceType};
+use multigres_crds::v1alpha1::{Gateway, GatewayService, ServiceType};
 
 use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
@@ -35,7 +34,7 @@ fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                      service: &GatewayService,
                      encrypted: bool| {
         let ranges = source_ranges(service);
-        let problem = match service.type_.unwrap_or_default() {
+        let problem = match service.resolved_type() {
             ServiceType::LoadBalancer if !encrypted && ranges.is_empty() => 0,
             ServiceType::LoadBalancer if !encrypted && ranges.iter().any(|range| admits_everybody(range)) => {
                 1
@@ -52,10 +51,9 @@ fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         if !is_managed(ChildKind::MultiCell) || !cx.new.knows(&path) {
             return;
         }
-        let (gateway, default) = (cell.spec.multi_gateway.as_ref(), GatewayService::default());
-        let service = gateway.and_then(|gateway| gateway.service.as_ref()).unwrap_or(&default);
-        let encrypted = gateway.is_some_and(|gateway| gateway.tls.is_some());
-        check(&|| quote(&cell.name), &path.field("service"), service, encrypted);
+        let Gateway { service, tls, .. } = resolve::gateway(cx.new.spec(), Some(cell), None);
+        let encrypted = tls.is_some();
+        check(&|| quote(&cell.name), &path.field("service"), &service, encrypted);
         cx.new.each_database(|path, database| {
             let (spec, path) = (&database.template.spec, path.field("spec.gateway"));
             if spec.gateway.is_some() && cx.new.has_units(database) && cx.new.knows(&path) {
@@ -74,7 +72,7 @@ fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         {
             // With the operator's certificate, clients may still connect without TLS.
             let encrypted =
-                database.groups.iter().all(|group| resolve::direct_tls(cx.new.spec(), group).is_some());
+                database.groups.iter().all(|group| resolve::direct_tls(cx.new.spec(), spec, group).is_some());
             let name = || format!("the primary of {}", quote(&database.template.name));
             check(&name, &path, &service.exposure(), encrypted);
         }
@@ -86,12 +84,6 @@ fn open_gateways(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             Some(field) => report.warn_of(field, message),
             None => report.warn(message),
         }
-    }
-    // The author of a first cell may have wanted only a placement.
-    let is_chosen = cx.new.spec().databases.as_ref().is_none_or(|it| it.only_needed_components.is_some());
-    let is_first = |cell: &CellTemplate| cell.name == CELL && cell.spec.multi_gateway.is_none();
-    if !is_chosen && !found[0].is_empty() && cx.new.spec().cells.templates.iter().any(is_first) {
-        report.warn("with cells, a cluster gets gateways and a load balancer; to have none, set databases.onlyNeededComponents");
     }
 }
 
@@ -158,17 +150,24 @@ mod tests {
         let open = |cells: &str| {
             format!("LoadBalancer without tls or loadBalancerSourceRanges: open to everybody in {cells}")
         };
+        let exposed = |cell| gateway(cell, &json!({"service": {"type": "LoadBalancer"}}));
+        let encrypted = json!({"service": {"type": "LoadBalancer"}, "tls": {"secretRef": {"name": "t"}}});
+        let implied = json!({"service": {"annotations": {"example.com/load-balancer-type": "a"}}});
         create(
             "W10",
             &[
-                (vec![], &[&open("\"a\", \"b\"")]),
-                (vec![gateway(0, &ranges)], &[&open("\"b\"")]),
-                (vec![gateway(0, &annotated)], &[&open("\"b\"")]),
-                (vec![gateway(0, &ranges), gateway(1, &json!({"tls": {"secretRef": {"name": "t"}}}))], &[]),
-                (vec![gateway(0, &json!({"service": {"type": "ClusterIP"}}))], &[&open("\"b\"")]),
-                (vec![gateway(0, &json!({"service": {"type": "ExternalName"}}))], &[&open("\"b\"")]),
+                (vec![], &[]),
+                (vec![exposed(0), exposed(1)], &[&open("\"a\", \"b\"")]),
+                (vec![gateway(0, &implied)], &[&open("\"a\"")]),
+                (vec![gateway(0, &ranges), exposed(1)], &[&open("\"b\"")]),
+                (vec![gateway(0, &annotated), exposed(1)], &[&open("\"b\"")]),
+                (vec![gateway(0, &ranges), gateway(1, &encrypted)], &[]),
                 (
-                    vec![gateway(0, &node_port)],
+                    vec![gateway(0, &json!({"service": {"type": "ExternalName"}})), exposed(1)],
+                    &[&open("\"b\"")],
+                ),
+                (
+                    vec![gateway(0, &node_port), exposed(1)],
                     &[
                         &open("\"b\""),
                         "loadBalancerSourceRanges is ignored: it limits a LoadBalancer, not the NodePort in \"a\"",

@@ -82,7 +82,7 @@ mod tests {
         });
         assert_eq!(
             found("W16", &small(), Some(&paused), &edits),
-            ["MultiAdmin \"c-admin\" spec.replicas: 7 → 1"]
+            ["MultiAdmin \"c-admin\" spec.replicas: 7 → 0"]
         );
         assert!(found("W16", &small(), Some(&paused), &of(|_, _| {})).is_empty());
         assert!(found("W16", &small(), Some(&small()), &edits).is_empty());

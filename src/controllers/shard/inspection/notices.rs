@@ -7,7 +7,7 @@ use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::quote;
 
-use crate::controllers::child::topology;
+use crate::controllers::child::{startup_secrets, topology};
 use crate::controllers::shard::Context;
 use crate::status::ConditionState;
 use crate::topology::Roles;
@@ -35,7 +35,8 @@ pub struct Collations {
 pub async fn conditions(shard: &MultiShard, cx: &Context, state: &ShardState) -> Vec<ConditionState> {
     let collation = collations(shard, cx, state).await.and_then(changed_collation);
     let hashed = cx.memory.with(shard, |known| known.logins.role_with_hash().map(hashed_password));
-    [other_version(&state.roles), collation, hashed].into_iter().flatten().collect()
+    let certificate = startup_secrets::expiring_certificate(shard, cx).await;
+    [other_version(&state.roles), collation, hashed, certificate].into_iter().flatten().collect()
 }
 
 fn other_version(roles: &Roles) -> Option<ConditionState> {

@@ -71,7 +71,7 @@ pub fn with_official_image() -> NodeOptions {
     options
 }
 
-/// The manifest of `docs/production.md`, with the testbed's bucket, less CPU and memory, and further changes.
+/// The manifest of `docs/production.md`, with the testbed's bucket, gateways, less CPU and memory, and further changes.
 pub async fn production(bench: &mut Bench, changes: &[(&str, &str)]) -> anyhow::Result<(Cluster, Clients)> {
     let page = include_str!("../../../../docs/production.md");
     let text = page.split("```").find_map(|block| block.strip_prefix("yaml\n")).context("no manifest")?;
@@ -79,7 +79,9 @@ pub async fn production(bench: &mut Bench, changes: &[(&str, &str)]) -> anyhow::
         r#"{requests: {cpu: "2", memory: 8Gi}, limits: {memory: 8Gi}}"#,
         "{requests: {cpu: 250m, memory: 1Gi}, limits: {memory: 1Gi}}",
     );
-    let always = [BUCKET, smaller, ("shop-gateway-tls", "gateway-certificate")];
+    let gateways =
+        ("spec: {placement:", "spec: {multiGateway: {tls: {secretRef: {name: shop-tls}}}, placement:");
+    let always = [BUCKET, smaller, gateways, ("shop-tls", "gateway-certificate")];
     let manifest = manifest("production.yaml", text, &[&always, changes].concat())?;
     let authority = Authority::new()?;
     create_namespace(&bench.node, NAMESPACE).await?;

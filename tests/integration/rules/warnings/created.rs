@@ -240,7 +240,7 @@ pub const CREATED: &[Warned] = &[
     ),
     (
         "W10",
-        |c| without(cell(c), "spec"),
+        |c| cell(c)["spec"]["multiGateway"]["service"] = json!({"type": "LoadBalancer"}),
         "LoadBalancer without tls or loadBalancerSourceRanges: open to everybody in \"zone-a\"",
         |c| {
             let service = json!({"loadBalancerSourceRanges": ["10.0.0.0/8"]});

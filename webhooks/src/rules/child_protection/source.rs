@@ -134,6 +134,7 @@ impl FieldSource<'_> {
                 join(&(template + ".passwordSecretRef"), rest)
             }
             [Field("password"), ..] => template + ".passwordSecretRef",
+            [Field("directAccess"), Field("tls"), ..] => template + ".tls",
             [Field("directAccess"), ..] => template + ".directAccess",
             [Field("parameters"), ..] => join(&(template + ".postgresql"), path),
             [Field("pools"), Item(_), Field("pgctldImage")] => self.pgctld_image(&template),

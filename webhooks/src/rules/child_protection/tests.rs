@@ -72,7 +72,7 @@ fn a_denied_edit_names_the_field_of_the_cluster() {
             MultiCell,
             1,
             "/multiGateway/service/type",
-            json!("ClusterIP"),
+            json!("LoadBalancer"),
             "cells.templates[1].spec.multiGateway.service.type",
         ),
         (

@@ -137,7 +137,7 @@ pub(super) fn of_service(path: &Path<'_>, service: &GatewayService, report: &mut
     let annotations: &BTreeMap<_, _> = &service.annotations;
     let path = path.field("annotations");
     let text = |key: &str| annotations.get(key).map(|value| value.as_ref() as &str);
-    let type_ = service.type_.unwrap_or_default();
+    let type_ = service.resolved_type();
     // If the field is set, the annotation is ignored.
     let is_read = type_ != ServiceType::LoadBalancer || service.load_balancer_source_ranges.is_empty();
     if let Some(ranges) = text(SOURCE_RANGES).filter(|_| is_read) {
