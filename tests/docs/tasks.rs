@@ -22,9 +22,24 @@ fn assert_is_admitted_as_update(place: &str, old: &str, new: &str) {
         ["name", "namespace"].map(|field| cluster["metadata"][field].clone())
     };
     assert_eq!(identity(old), identity(new), "{place} shows another cluster");
+    assert!(new.contains("{name: web, access: "), "{place} removes the role of the application");
     let directory = Directory::with(&[("old.yaml", old), ("new.yaml", new)]);
     let report = report(&directory.validate(&["-f", "new.yaml", "--old", "old.yaml", "-o", "json"]));
     assert!(report[0]["valid"] == true, "{place}: {report:#}");
+}
+
+#[test]
+fn the_application_of_the_quick_start_is_an_owner() {
+    let cluster: Value = serde_saphyr::from_str(&quick_start()).unwrap();
+    let role = &cluster["spec"]["databases"]["templates"][0]["spec"]["roles"][0];
+    assert_eq!(role["access"], "owner");
+    let secret = multigres_crds::names::role_connection("demo", "app", role["name"].as_str().unwrap());
+    assert!(read("README.md").contains(&format!("secretKeyRef: {{name: {secret}, key: uri}}")));
+    let directory = Directory::with(&[("demo.yaml", &quick_start())]);
+    let report = report(&directory.validate(&["-f", "demo.yaml", "-o", "json"]));
+    // The tutorial follows the advice of this one, and moves the backups to a bucket.
+    let warnings = report[0]["warnings"].as_array().unwrap();
+    assert_eq!(warnings.iter().map(|warning| &warning["rule"]).collect::<Vec<_>>(), ["W11"]);
 }
 
 #[test]

@@ -15,7 +15,7 @@ use crate::connection::Connection;
 use crate::journal::{Gateway, Journal, column};
 use crate::scenarios::failover::{another_primary, primary};
 use crate::scenarios::handover::{next_turn, request};
-use crate::scenarios::logins::{finish, set_roles, written};
+use crate::scenarios::logins::{finish, written};
 use crate::scenarios::network_policies::{self, STRANGER, start_foreign_pod};
 use crate::scenarios::nodes::{short_form, workers};
 
@@ -32,7 +32,7 @@ pub fn with_pgbouncer() -> NodeOptions {
     NodeOptions { images, ..NodeOptions::default() }
 }
 
-/// The tools use the manifest as it stands. All other clients use it with the Secret of a role, after three switchovers.
+/// The tools use the manifest with the superuser's Secret. All other clients use it as it stands, after three switchovers.
 pub async fn pgbouncer_pools_as_its_page_says(bench: &mut Bench) -> anyhow::Result<()> {
     checks::install(&checks::PARTS)?;
     let (node, manifest) = (&mut bench.node, short_form()?);
@@ -51,7 +51,6 @@ pub async fn pgbouncer_pools_as_its_page_says(bench: &mut Bench) -> anyhow::Resu
     cluster.rate(&pod, &uri, &["-nS", "--protocol=prepared", "--client=300", "--transactions=5"]).await?;
     drop_tables(cluster).await?;
 
-    set_roles(cluster, json!([{"name": ROLE, "access": "owner"}])).await?;
     let owner = Connection::of_role(cluster.client(), &cluster.manifest, ROLE).await?;
     apply(cluster, node, &owner).await?;
     let port = node.forward_service(cluster.manifest.namespace, POOLER, POSTGRES).await?;
@@ -104,7 +103,7 @@ async fn apply(cluster: &Cluster, node: &Node, secret: &Connection) -> anyhow::R
     let image = manifest.lines().find_map(|line| line.trim().strip_prefix("image: ")).context("no image")?;
     let manifest = manifest
         .replace(image, "localhost/multigres/pgbouncer:debian")
-        .replace("demo-app-connection", &secret.secret);
+        .replace("demo-app-web-connection", &secret.secret);
     let former = cluster.kubectl(&["get", "pods", "-l", &format!("app={POOLER}"), "-o", "name"]).await?;
     node.kubectl().must_with_stdin(["-n", cluster.manifest.namespace, "apply", "-f", "-"], &manifest).await?;
     cluster.show(&["rollout", "status", "deployment", POOLER, "--timeout=4m"]).await?;
