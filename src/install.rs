@@ -1,7 +1,7 @@
 //! The objects of an installation of the operator, except the CRDs.
 //!
-//! `multigres-operator manifests` prints them, for the same values as the Helm chart. The chart's permissions and
-//! webhooks are generated from this code ([`chart`]), and tests compare all objects of both for each value.
+//! `multigres-operator manifests` prints them, for the same values as the Helm chart. The chart's permissions, webhooks
+//! and policies are generated from this code ([`chart`]), and tests compare all objects of both for each value.
 
 mod alerts;
 mod cert_manager;
@@ -9,6 +9,7 @@ pub mod chart;
 mod dashboards;
 mod kustomize;
 mod monitoring;
+mod protection;
 mod rbac;
 mod values;
 mod webhooks;
@@ -23,7 +24,7 @@ use serde_json::{Value, json};
 use values::{Texts, Values, or};
 pub use workload::OPS_PORT;
 
-/// Default name of the objects of the installation. The Service and the webhook configurations always have it.
+/// Default name of the objects of the installation. The Service, the webhook configurations and the policies always have it.
 pub const NAME: &str = labels::OPERATOR;
 /// Port of the Service that API servers call.
 const SERVICE_PORT: i32 = 443;
@@ -142,6 +143,7 @@ pub fn manifests(args: &ManifestsArgs) -> anyhow::Result<Vec<Value>> {
         objects.extend(workload::objects(&installation));
     }
     objects.extend(webhooks::configurations(&installation));
+    objects.extend(protection::objects(&installation));
     objects.extend(monitoring::objects(&installation)?);
     Ok(objects)
 }
@@ -189,6 +191,11 @@ impl Installation {
 
     fn service_account_user(&self) -> String {
         service_account_user(&self.namespace, self.service_account())
+    }
+
+    /// The user as which the operator connects.
+    fn operator_user(&self) -> String {
+        self.user.clone().unwrap_or_else(|| self.service_account_user())
     }
 
     /// Secret with the webhooks' certificate, if another program writes it.

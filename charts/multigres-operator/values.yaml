@@ -1,5 +1,5 @@
 # Name of the Deployment, the roles and most other objects. Empty: multigres-operator. The names of the Service, the
-# webhook configurations, the Lease and the Secret multigres-operator-ca are fixed.
+# webhook configurations, the admission policies, the Lease and the Secret multigres-operator-ca are fixed.
 nameOverride: ""
 # The same, with precedence over nameOverride. Names never contain that of the release.
 fullnameOverride: ""
@@ -70,7 +70,7 @@ webhook:
   # get no defaults.
   failurePolicy: Fail
   # Label selector (matchLabels, matchExpressions) for the namespaces in which manifests are checked. Empty: all.
-  # The operator also manages clusters in other namespaces, but without checks and defaults.
+  # The operator also manages clusters in other namespaces, but without checks, defaults and deletion protection.
   namespaceSelector: {}
   # Secret with tls.crt, tls.key and ca.crt that another program writes. Empty: the operator issues its own certificates.
   certificateSecret: ""

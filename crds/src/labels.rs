@@ -56,6 +56,8 @@ pub const MANAGED: &str = "multigres.com/managed";
 pub const APPROVE: &str = "multigres.com/approve";
 /// Annotation: the ids of the warnings that admission leaves out, separated by commas.
 pub const ACKNOWLEDGE: &str = "multigres.com/acknowledge";
+/// Annotation of a claim: `"true"` lets people delete it, although its cluster has `deletionProtection`.
+pub const ALLOW_DELETION: &str = "multigres.com/allow-deletion";
 /// Label: the application that the object belongs to.
 pub const APP_NAME: &str = "app.kubernetes.io/name";
 /// Label: the same as [`COMPONENT`], for other tools.

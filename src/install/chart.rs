@@ -1,6 +1,6 @@
 //! Generates the files of the Helm chart and of the Kustomize component, and the manifests for `kubectl apply`.
 //!
-//! Permissions, webhooks and the defaults of flags are defined in Rust. The chart's templates read them as data. The
+//! Permissions, webhooks, policies and the defaults of flags are defined in Rust. The chart's templates read them as data. The
 //! files are committed, so that the chart can be installed from a checkout, and a test compares them.
 
 use std::io;
@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use super::values::{self, DEFAULTS};
 use super::workload::FLAGS;
 use super::{
-    Installation, ManifestsArgs, alerts, dashboards, kustomize, manifests, rbac, service_account_user,
-    webhooks,
+    Installation, ManifestsArgs, alerts, dashboards, kustomize, manifests, protection, rbac,
+    service_account_user, webhooks,
 };
 
 const CHART: &str = "charts/multigres-operator";
@@ -44,6 +44,7 @@ pub fn files() -> anyhow::Result<Vec<ChartFile>> {
     let mut files = vec![
         data("files/rules", rbac::rules()),
         data("files/webhooks", json!(webhooks::configurations(&installation))),
+        data("files/protection", json!(protection::objects(&installation))),
         data("files/flags", FLAGS.into_iter().collect()),
         data("files/alerts", alerts::rules()?),
         data("values.schema", values::schema()?),

@@ -2,7 +2,8 @@ use std::time::Duration;
 
 use clap::{Args, Command, FromArgMatches};
 use k8s_openapi::api::admissionregistration::v1::{
-    MutatingWebhookConfiguration, ValidatingWebhookConfiguration,
+    MutatingWebhookConfiguration, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
+    ValidatingWebhookConfiguration,
 };
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{Namespace, Service, ServiceAccount};
@@ -60,6 +61,8 @@ fn every_manifest_is_valid_for_its_kind() {
             "PodDisruptionBudget" => through::<PodDisruptionBudget>(&object),
             "MutatingWebhookConfiguration" => through::<MutatingWebhookConfiguration>(&object),
             "ValidatingWebhookConfiguration" => through::<ValidatingWebhookConfiguration>(&object),
+            "ValidatingAdmissionPolicy" => through::<ValidatingAdmissionPolicy>(&object),
+            "ValidatingAdmissionPolicyBinding" => through::<ValidatingAdmissionPolicyBinding>(&object),
             kind => panic!("{kind} is not expected"),
         };
         assert_json_diff::assert_json_eq!(object, through);

@@ -15,7 +15,7 @@ pub(super) fn configurations(installation: &Installation) -> [Value; 2] {
     };
     let settings = Settings {
         client: installation.webhook_url.clone().map_or_else(service, Client::Url),
-        operator_user: installation.user.clone().unwrap_or_else(|| installation.service_account_user()),
+        operator_user: installation.operator_user(),
         ca_bundle: None,
     };
     let mut both = [json!(configuration::mutating(&settings)), json!(configuration::validating(&settings))];
@@ -25,14 +25,15 @@ pub(super) fn configurations(installation: &Installation) -> [Value; 2] {
         for webhook in configuration["webhooks"].as_array_mut().into_iter().flatten() {
             webhook["timeoutSeconds"] = json!(installation.values.webhook.timeout_seconds);
             webhook["failurePolicy"] = json!(installation.values.webhook.failure_policy);
-            limit(&mut webhook["namespaceSelector"], &installation.values);
+            webhook["namespaceSelector"] = namespace_selector(&installation.values);
         }
     }
     both
 }
 
-/// Limits the selector of a webhook to the namespaces that are watched and selected.
-fn limit(selector: &mut Value, values: &Values) {
+/// Selects the namespaces with admission: those that are watched and selected, and have not turned it off.
+pub(super) fn namespace_selector(values: &Values) -> Value {
+    let mut selector = json!(configuration::namespace_selector());
     let (watched, selected) = (&values.watch_namespaces, &values.webhook.namespace_selector);
     if let Some(expressions) = selector["matchExpressions"].as_array_mut() {
         if !watched.is_empty() {
@@ -44,4 +45,5 @@ fn limit(selector: &mut Value, values: &Values) {
     if !selected.match_labels.is_empty() {
         selector["matchLabels"] = json!(selected.match_labels);
     }
+    selector
 }

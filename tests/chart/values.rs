@@ -128,6 +128,14 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
         ),
         (
             json!({ "watchNamespaces": ["shop"] }),
+            (
+                "ValidatingAdmissionPolicy//multigres-operator-namespaces",
+                "/spec/matchConstraints/namespaceSelector/matchExpressions/1/values".into(),
+            ),
+            json!(["shop"]),
+        ),
+        (
+            json!({ "watchNamespaces": ["shop"] }),
             ("RoleBinding/shop/multigres-operator-clusters", "/subjects/0/namespace".into()),
             json!("ops"),
         ),

@@ -102,6 +102,7 @@ impl Bench {
             // Kubernetes waits for a minute if pods remain, and nothing needs them to end in order.
             let kubectl = self.node.kubectl();
             if Api::<Namespace>::all(self.node.client()).get_opt(namespace).await?.is_some() {
+                end_protection(&self.node, namespace).await?;
                 kubectl
                     .must(["delete", "namespace", namespace, "--wait=false", "--ignore-not-found"])
                     .await?;
@@ -225,9 +226,24 @@ pub async fn operator_addresses(node: &Node) -> anyhow::Result<String> {
     Ok(format!("{{ {} }}", addresses.trim().replace(' ', ", ")))
 }
 
+/// Lets a namespace be deleted, although a cluster in it may have `deletionProtection`.
+async fn end_protection(node: &Node, name: &str) -> anyhow::Result<()> {
+    let kubectl = node.kubectl();
+    let protected = ["-n", name, "get", "mgc", "-o", "jsonpath={.items[*].spec.deletionProtection}"];
+    if kubectl.must(protected).await?.contains("true") {
+        kubectl.must(["label", "--overwrite", "namespace", name, "multigres.com/admission=disabled"]).await?;
+        // The API server reads the labels from a cache.
+        while !kubectl.run(["delete", "namespace", name, "--dry-run=server"]).await?.status.success() {
+            tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+        }
+    }
+    Ok(())
+}
+
 pub async fn delete_namespace(node: &Node, name: &str) -> anyhow::Result<()> {
     let namespaces: Api<Namespace> = Api::all(node.client());
     if let Some(namespace) = namespaces.get_opt(name).await? {
+        end_protection(node, name).await?;
         namespaces.delete(name, &DeleteParams::default()).await?;
         let uid = namespace.uid().context("namespaces have uids")?;
         await_condition(namespaces, name, is_deleted(&uid)).await?;

@@ -73,8 +73,16 @@ async fn the_chart_can_be_installed_upgraded_rolled_back_and_removed() {
         DEFINITIONS,
         "the definitions stay, and all clusters with them"
     );
-    let left =
-        kubectl.must(["-n", NAMESPACE, "get", "deployments,services,serviceaccounts", "-o", "name"]).await;
+    let left = kubectl
+        .must([
+            "-n",
+            NAMESPACE,
+            "get",
+            "deployments,services,serviceaccounts,validatingadmissionpolicies",
+            "-o",
+            "name",
+        ])
+        .await;
     assert!(!left.unwrap().contains("multigres-operator"));
     // The next installation adopts the remaining CRDs.
     helm.must(with(&["install"], &[])).await.unwrap();

@@ -1,5 +1,7 @@
 //! Protection of managed children. Even a user with all permissions has to edit the cluster instead.
 
+mod surroundings;
+
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use serde_json::{Value, json};

@@ -128,3 +128,16 @@ helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end -}}
 {{- end -}}
 {{- end }}
+
+{{/* Limits a selector to the namespaces that are watched and selected. Arguments: the root, and the selector. */}}
+{{- define "multigres-operator.limitNamespaces" -}}
+{{- $values := (first .).Values }}
+{{- $selector := last . }}
+{{- $selected := $values.webhook.namespaceSelector }}
+{{- $expressions := $selected.matchExpressions | default list }}
+{{- with $values.watchNamespaces }}
+{{- $expressions = prepend $expressions (dict "key" "kubernetes.io/metadata.name" "operator" "In" "values" .) }}
+{{- end }}
+{{- $_ := set $selector "matchExpressions" (concat $selector.matchExpressions $expressions) }}
+{{- with $selected.matchLabels }}{{ $_ := set $selector "matchLabels" . }}{{ end }}
+{{- end }}

@@ -129,7 +129,7 @@ pub struct MultigresClusterSpec {
     /// Keeps or deletes the volumes of data, backups and etcd. By default, they are kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistent_volume_claim_retention_policy: Option<RetentionPolicy>,
-    /// While true, the cluster cannot be deleted, and no database, table group or pool can be removed from it.
+    /// While true, the cluster, its namespace and its volumes cannot be deleted, and no database, table group or pool can be removed from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_protection: Option<bool>,
     /// While true, the operator changes nothing and elects no primary, and you can edit the cluster's objects by hand.

@@ -10,7 +10,7 @@ use crate::verdict::Denial;
 /// Rule U12: a protected cluster cannot be deleted.
 pub(crate) const U12: Guard = Guard::new(
     "U12",
-    "A cluster cannot be deleted while `deletionProtection` is true, except together with its namespace.",
+    "A cluster cannot be deleted while `deletionProtection` is true. Neither can [its namespace and its volumes](deletion.md#deletion-protection).",
 );
 
 /// Decides if a cluster may be deleted.

@@ -112,7 +112,7 @@ impl Group {
         Entry {
             name: format!("{name}.{phase}.{GROUP}"),
             operations: operations.iter().map(ToString::to_string).collect(),
-            exempt: kubernetes_users(kinds[0]),
+            kind: kinds[0],
             resources: kinds.into_iter().map(|kind| kind.plural().into_owned()).collect(),
             conditions: vec![condition("not-terminating", NOT_TERMINATING)],
         }
@@ -124,7 +124,8 @@ struct Entry {
     name: String,
     operations: Vec<String>,
     resources: Vec<String>,
-    exempt: &'static [&'static str],
+    /// The kind whose exempt users apply.
+    kind: Kind,
     conditions: Vec<MatchCondition>,
 }
 
@@ -173,13 +174,17 @@ impl Entry {
     }
 
     fn match_conditions(&self, operator_user: &str) -> Vec<MatchCondition> {
-        let users = [operator_user].into_iter().chain(self.exempt.iter().copied());
-        let users: Vec<String> = users.map(cel_string).collect();
-        let asked_by_others = format!("!(request.userInfo.username in [{}])", users.join(", "));
-        let mut conditions = vec![condition("asked-by-others", &asked_by_others)];
+        let mut conditions = vec![asked_by_others(operator_user, self.kind)];
         conditions.extend(self.conditions.iter().cloned());
         conditions
     }
+}
+
+/// The condition that excludes the operator, and the users of Kubernetes that are exempt for a kind.
+pub fn asked_by_others(operator_user: &str, kind: Kind) -> MatchCondition {
+    let users = [operator_user].into_iter().chain(kubernetes_users(kind).iter().copied());
+    let users: Vec<String> = users.map(cel_string).collect();
+    condition("asked-by-others", &format!("!(request.userInfo.username in [{}])", users.join(", ")))
 }
 
 fn condition(name: &str, expression: &str) -> MatchCondition {
@@ -210,7 +215,8 @@ fn client_config(settings: &Settings, path: &str) -> WebhookClientConfig {
     }
 }
 
-fn namespace_selector() -> LabelSelector {
+/// Selects the namespaces that have not turned admission off.
+pub fn namespace_selector() -> LabelSelector {
     let opted_out = LabelSelectorRequirement {
         key: OPT_OUT_LABEL.to_owned(),
         operator: "NotIn".to_owned(),
