@@ -1,8 +1,9 @@
 # The image of the operator. `make image` builds it and passes the version and the commit.
 #
 # Both base images can be replaced, for example by copies in your own registry.
+# The released binaries come from this image. The older Debian of the builder lets them run with an older libc.
 ARG BUILDER=docker.io/library/rust:1.100-bookworm
-ARG BASE=gcr.io/distroless/cc-debian12:nonroot
+ARG BASE=gcr.io/distroless/cc-debian13:nonroot
 
 FROM ${BUILDER} AS builder
 ARG COMMIT=""
