@@ -1,11 +1,14 @@
 //! Default values of fields that are numbers or texts: images, sizes, ports.
 
 /// Image of etcd.
-pub const ETCD_IMAGE: &str = "gcr.io/etcd-development/etcd:v3.6.6";
+pub const ETCD_IMAGE: &str = "gcr.io/etcd-development/etcd:v3.6.18";
 /// Image of multiadmin, multiorch, multigateway and multipooler.
 pub const MULTIGRES_IMAGE: &str = "ghcr.io/multigres/multigres:v0.1.0";
-/// Image with PostgreSQL, pgBackRest and pgctld. The last two also run in PostgreSQL images that lack them.
-pub const POSTGRES_IMAGE: &str = "ghcr.io/multigres/pgctld:v0.1.0";
+/// Image of PostgreSQL. Its major version and its release of Debian must stay: a manifest without an image has to open
+/// its volumes and backups, and find the same order of text.
+pub const POSTGRES_IMAGE: &str = "docker.io/library/postgres:17.12-trixie";
+/// Image with pgctld and pgBackRest, which also run in PostgreSQL images that lack them.
+pub const PGCTLD_IMAGE: &str = "ghcr.io/multigres/pgctld:v0.1.0";
 /// Image of the Prometheus exporter.
 pub const POSTGRES_EXPORTER_IMAGE: &str = "quay.io/prometheuscommunity/postgres-exporter:v0.19.0";
 

@@ -36,7 +36,8 @@ pub use connections::{
 };
 pub use gateway::{claims_an_address, gateway, gateways_have_budget, reads_port};
 pub use images::{
-    default_pgctld_image, image_name, image_repository, image_tag, pgctld_image, pooler_image, postgres_image,
+    default_pgctld_image, image_name, image_repository, image_tag, is_official_postgres, pgctld_image,
+    pooler_image, postgres_image,
 };
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{

@@ -106,12 +106,20 @@ fn the_cluster_for_production_causes_no_warning() {
     assert!(verdict["valid"] == true && verdict["warnings"].as_array().unwrap().is_empty(), "{verdict:#}");
 }
 
+/// The scenarios of this manifest have only the default images.
+#[test]
+fn the_cluster_for_production_names_the_default_postgresql() {
+    let name = defaults::POSTGRES_IMAGE.trim_start_matches("docker.io/library/");
+    assert!(read(PRODUCTION).contains(&format!("images: {{postgres: \"{name}\"}}")), "{name}");
+}
+
 #[test]
 fn the_page_about_production_lists_all_default_images() {
     for image in [
         defaults::ETCD_IMAGE,
         defaults::MULTIGRES_IMAGE,
         defaults::POSTGRES_IMAGE,
+        defaults::PGCTLD_IMAGE,
         defaults::POSTGRES_EXPORTER_IMAGE,
     ] {
         assert!(read(PRODUCTION).contains(&format!("\n| `{image}` | ")), "{image}");

@@ -9,7 +9,7 @@ metadata: {name: etcd-global, namespace: etcd, labels: {app: etcd-global}}
 spec:
   containers:
   - name: etcd
-    image: localhost/multigres/etcd:v3.6.6
+    image: localhost/multigres/etcd:v3.6.18
     command: [etcd, --data-dir=/tmp/etcd, "--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=http://etcd-global.etcd.svc:2379"]
     readinessProbe: {httpGet: {path: /readyz, port: 2379}, periodSeconds: 1}
     volumeMounts: [{name: tmp, mountPath: /tmp}]
@@ -26,7 +26,7 @@ metadata: {name: etcd-us-east-1, namespace: etcd, labels: {app: etcd-us-east-1}}
 spec:
   containers:
   - name: etcd
-    image: localhost/multigres/etcd:v3.6.6
+    image: localhost/multigres/etcd:v3.6.18
     command: [etcd, --data-dir=/tmp/etcd, "--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=http://etcd-us-east-1.etcd.svc:2379"]
     readinessProbe: {httpGet: {path: /readyz, port: 2379}, periodSeconds: 1}
     volumeMounts: [{name: tmp, mountPath: /tmp}]

@@ -31,7 +31,7 @@ fn etcd() -> Value {
 
 fn images() -> Value {
     json!({
-        "postgres": defaults::POSTGRES_IMAGE, "pgctld": defaults::POSTGRES_IMAGE,
+        "postgres": defaults::POSTGRES_IMAGE, "pgctld": defaults::PGCTLD_IMAGE,
         "multiPooler": defaults::MULTIGRES_IMAGE, "postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
     })
 }
@@ -89,7 +89,7 @@ const SHAPES: &[Shape] = &[
             json!({
                 "/globalTopoServer/managed": true, "/globalTopoServer/managedSpec": etcd(),
                 "/databases/images/postgres": defaults::POSTGRES_IMAGE,
-                "/databases/images/pgctld": defaults::POSTGRES_IMAGE,
+                "/databases/images/pgctld": defaults::PGCTLD_IMAGE,
                 "/databases/images/postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
                 "/databases/postgresql": sizing(),
                 "/databases/connection": "Direct",
@@ -248,4 +248,25 @@ async fn a_standalone_child_gets_the_label_of_its_cluster() {
     });
     let stored = namespace.resource("multicells").dry_run().create(&cell).await.allowed().body;
     assert_eq!(stored["metadata"]["labels"], json!({"multigres.com/cluster": "elsewhere"}));
+}
+
+/// An earlier release has stored these defaults.
+#[tokio::test]
+async fn outdated_stored_images_stay_and_each_update_warns() {
+    const ETCD: &str = "gcr.io/etcd-development/etcd:v3.6.6";
+    let namespace = Installation::shared().await.namespace("outdated-images").await;
+    let (clusters, manifest) = (namespace.clusters(), crate::rules::sound());
+    clusters.dry_run().create(&manifest).await.allowed().assert_silent("lacks the fixes");
+    let (clusters, mut stored) = (namespace.clusters(), manifest.clone());
+    stored["spec"]["globalTopoServer"]["managedSpec"]["image"] = json!(ETCD);
+    stored["spec"]["databases"]["images"]["postgres"] = json!(defaults::PGCTLD_IMAGE);
+    clusters.create(&stored).await.allowed();
+
+    let mut spec = manifest["spec"].clone();
+    spec["deletionProtection"] = json!(true);
+    let updated = clusters.update_spec("sound", &spec).await.allowed();
+    updated.assert_warns("PostgreSQL 17.7 lacks the fixes of 17.12; use postgres:17.12-trixie (spec.databases.images.postgres)");
+    updated.assert_warns("etcd 3.6.6 lacks the fixes of 3.6.18");
+    assert_eq!(updated.body["spec"]["globalTopoServer"]["managedSpec"]["image"], ETCD);
+    assert_eq!(updated.body["spec"]["databases"]["images"]["postgres"], defaults::PGCTLD_IMAGE);
 }

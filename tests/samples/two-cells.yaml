@@ -6,7 +6,7 @@ spec:
   globalTopoServer:
     rootPath: /multigres/global
     managedSpec:
-      image: localhost/multigres/etcd:v3.6.6
+      image: localhost/multigres/etcd:v3.6.18
       replicas: 1
       dataVolumeClaimTemplate: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
       resources: {requests: {cpu: 10m, memory: 32Mi}}

@@ -36,6 +36,7 @@ mod logins;
 mod lost_instances;
 pub(crate) mod manifests;
 mod memberships;
+mod minor_versions;
 mod multigres_version;
 mod names;
 mod observability;
@@ -285,6 +286,7 @@ pub const WARNINGS: &[Rule] = &[
     storage::W15,
     postgres_sizes::P06,
     images::W03,
+    minor_versions::W55,
     images::W02,
     availability::W08,
     availability::W09,
@@ -292,14 +294,15 @@ pub const WARNINGS: &[Rule] = &[
     survival::W35,
 ];
 
-/// The warnings about danger to data, which each update repeats.
-pub(crate) const DANGERS: [&str; 6] = [
+/// The warnings about danger to data or missing fixes, which each update repeats.
+pub(crate) const DANGERS: [&str; 7] = [
     forced_syncs::W50.id,
     connections::W43.id,
     shared_gateways::W23.id,
     parameters::W31.id,
     schedules::B06.id,
     schedules::B08.id,
+    minor_versions::W55.id,
 ];
 
 /// Ids that no rule has any more, and that manifests may still acknowledge. No new rule may get one of them.

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::defaults;
 use crate::resolve::{
     MAX_CONNECTIONS, backup, configured_backup_location, default_database, gateway, has_backup_server,
-    has_default_shard, image_repository, pgctld_image, pooler_image, postgres_image, table_groups,
+    has_default_shard, is_official_postgres, pgctld_image, pooler_image, postgres_image, table_groups,
 };
 use crate::v1alpha1::{
     Connection, DatabaseImages, DatabaseTemplateSpec, DatabasesSection, GatewayTemplate,
@@ -17,9 +17,6 @@ use crate::v1alpha1::{
 
 /// The `max_connections` that leave a hundred connections to direct clients.
 const ENOUGH_CONNECTIONS: i32 = 200;
-/// PostgreSQL's official image. It has no pgctld, so it never ran without that of another image.
-const OFFICIAL: [&str; 4] =
-    ["postgres", "library/postgres", "docker.io/postgres", "docker.io/library/postgres"];
 
 /// A JSON merge patch for the spec of a cluster that an earlier release has stored. It sets only absent fields outside of
 /// lists, and is empty for a spec that has the patch.
@@ -131,7 +128,8 @@ fn own_pgctld<'a>(spec: &'a MultigresClusterSpec, section: &'a DatabasesSection)
         let changed = pools.filter(move |pool| pgctld_image(spec, database, pool).is_some());
         changed.map(move |pool| postgres_image(spec, database, &pool))
     });
-    images.find(|image| !OFFICIAL.contains(&image_repository(image)))
+    // The official image never ran without the pgctld of another one.
+    images.find(|image| !is_official_postgres(image))
 }
 
 fn has_owner(database: &DatabaseTemplateSpec) -> bool {

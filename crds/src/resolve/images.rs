@@ -46,7 +46,7 @@ pub fn pgctld_image<'a>(
 /// The default of `images.pgctld`: the PostgreSQL image of all databases, if its name suggests that it has pgctld.
 pub fn default_pgctld_image(postgres: Option<&str>) -> &str {
     let has_pgctld = |image: &&str| [PGCTLD, "multigres"].iter().any(|name| image_name(image).contains(name));
-    postgres.filter(has_pgctld).unwrap_or(defaults::POSTGRES_IMAGE)
+    postgres.filter(has_pgctld).unwrap_or(defaults::PGCTLD_IMAGE)
 }
 
 /// An image of a database, or that of all databases.
@@ -57,6 +57,12 @@ pub(super) fn image<'a>(
 ) -> Option<&'a String> {
     let shared = spec.databases.as_ref().and_then(|databases| databases.images.as_ref());
     database.images.as_ref().and_then(&of).or_else(|| shared.and_then(&of))
+}
+
+/// True for PostgreSQL's official image, which has no pgctld.
+pub fn is_official_postgres(image: &str) -> bool {
+    let names = ["postgres", "library/postgres", "docker.io/postgres", "docker.io/library/postgres"];
+    names.contains(&image_repository(image))
 }
 
 /// The last part of an image's repository: `postgres` for `docker.io/library/postgres:17.5`.
@@ -122,10 +128,11 @@ mod tests {
         let default = "postgres: 'ghcr.io/multigres/pgctld:v1', pgctld: 'ghcr.io/multigres/pgctld:v1'";
         let ours = Some("ghcr.io/multigres/pgctld:v1");
         for (what, shared, own, pool, expected) in [
-            ("the default", default, "", "", None),
+            ("a combined image", default, "", "", None),
             ("the proposal", default, "postgres: 'postgres:15.3'", "", ours),
             ("an image of one pool", default, "", "image: 'registry:5000/postgis:17'", ours),
-            ("no pgctld", "postgres: 'a/b:17'", "", "", Some(defaults::POSTGRES_IMAGE)),
+            ("no pgctld", "postgres: 'a/b:17'", "", "", Some(defaults::PGCTLD_IMAGE)),
+            ("no image", "", "", "", Some(defaults::PGCTLD_IMAGE)),
             ("no pgctld, and a telling name", "postgres: 'a/multigres-pg:17'", "", "", None),
             ("another tag", default, "postgres: 'ghcr.io/multigres/pgctld:v2'", "", None),
             ("a copy in a mirror", default, "", "image: 'mirror/multigres/pgctld:v1'", None),

@@ -92,7 +92,7 @@ pub struct DatabasesSection {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DatabaseImages {
-    /// Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too.
+    /// Image with PostgreSQL: a Debian-based one such as `postgres:17.12`, or one that has pgBackRest and pgctld too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub postgres: Option<String>,

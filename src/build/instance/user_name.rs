@@ -2,7 +2,7 @@
 //! CloudNativePG have user 26, and a platform may assign any. Their type `minimal` also gets the locale that pgctld configures.
 
 use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, VolumeMount};
-use multigres_crds::resolve::image_name;
+use multigres_crds::resolve::{image_name, is_official_postgres};
 use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
 use crate::build::container::{container, literal};
@@ -18,8 +18,9 @@ const LOCALE: &str = "\nlocaledef --inputfile=en_US --charmap=UTF-8 /users/local
 
 /// Adds an init container that writes `/etc/passwd` for the containers with the pool's PostgreSQL, if it may lack the id.
 pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSettings) {
-    let may_lack_id =
-        settings.assigned_user_ids == Some(true) || image_name(&pool.postgres.image) != "pgctld";
+    let knows_999 =
+        image_name(&pool.postgres.image) == "pgctld" || is_official_postgres(&pool.postgres.image);
+    let may_lack_id = settings.assigned_user_ids == Some(true) || !knows_999;
     let Some(pod) = template.spec.as_mut().filter(|_| may_lack_id) else {
         return;
     };

@@ -14,7 +14,7 @@ const RUN: [&str; 2] = ["sh", "/multigres/run"];
 fn stock() -> MultigresCluster {
     let mut cluster = sample();
     let images =
-        DatabaseImages { pgctld: Some(defaults::POSTGRES_IMAGE.to_owned()), ..DatabaseImages::default() };
+        DatabaseImages { pgctld: Some(defaults::PGCTLD_IMAGE.to_owned()), ..DatabaseImages::default() };
     cluster.spec.databases.as_mut().unwrap().images = Some(images);
     cluster
 }
@@ -32,8 +32,7 @@ fn pgctld_is_installed_into_images_without_it() {
     for set in pools {
         let pod = set.spec.unwrap().template.spec.unwrap();
         let expected = [
-            ("name-user", "postgres:15.3"),
-            ("install-pgctld", defaults::POSTGRES_IMAGE),
+            ("install-pgctld", defaults::PGCTLD_IMAGE),
             ("check-image", "postgres:15.3"),
             ("copy-data", "postgres:15.3"),
             ("pgctld", "postgres:15.3"),
@@ -58,11 +57,7 @@ fn pgctld_is_installed_for_restores_and_drills() {
     let shard = shards(&stock()).next().unwrap();
     let job: Job = all("Job", &crate::build::restore::drill(&shard)).remove(0);
     let pod = job.spec.unwrap().template.spec.unwrap();
-    let expected = [
-        ("name-user", "postgres:15.3"),
-        ("install-pgctld", defaults::POSTGRES_IMAGE),
-        ("check-image", "postgres:15.3"),
-    ];
+    let expected = [("install-pgctld", defaults::PGCTLD_IMAGE), ("check-image", "postgres:15.3")];
     assert_eq!(init_containers(&pod), expected);
     assert_eq!(container(&pod, "drill").command.as_ref().unwrap()[..2], RUN);
     assert!(pod.volumes.iter().flatten().any(|volume| volume.name == "multigres"));
@@ -71,7 +66,9 @@ fn pgctld_is_installed_for_restores_and_drills() {
 #[test]
 fn each_container_of_an_own_image_has_its_user_and_locale() {
     let (user, minimal) = (Some("/etc/passwd"), "ghcr.io/cloudnative-pg/postgresql:17-minimal-trixie");
-    for (image, expected) in [("a/postgis:17", user), (minimal, user), ("a/pgctld:v1", None)] {
+    for (image, expected) in
+        [("a/postgis:17", user), (minimal, user), ("a/pgctld:v1", None), (defaults::POSTGRES_IMAGE, None)]
+    {
         let mut shard = shards(&stock()).next().unwrap();
         for pool in &mut shard.spec.pools {
             image.clone_into(&mut pool.postgres.image);
@@ -97,6 +94,6 @@ fn a_cluster_without_a_pgctld_image_gets_the_default_one() {
     stored.spec.databases.as_mut().unwrap().images = None;
     for set in pools(&rendered(&stored)) {
         let pod = set.spec.unwrap().template.spec.unwrap();
-        assert_eq!(init_containers(&pod)[1], ("install-pgctld", multigres_crds::defaults::POSTGRES_IMAGE));
+        assert_eq!(init_containers(&pod)[0], ("install-pgctld", multigres_crds::defaults::PGCTLD_IMAGE));
     }
 }

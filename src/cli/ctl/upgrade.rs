@@ -32,7 +32,7 @@ pub struct Args {
     /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
     #[arg(value_name = "CLUSTER/DATABASE")]
     source: Target,
-    /// The new image of PostgreSQL, for example postgres:17.7
+    /// The new image of PostgreSQL, for example postgres:18.7
     #[arg(long)]
     image: String,
     /// Name of the new cluster. Default: that of the old one with the major version, for example shop-pg17

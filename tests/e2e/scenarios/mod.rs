@@ -434,7 +434,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
     scenario!(nodes::the_pause_is_measured, "The pause after a node's death").on(nodes::workers),
     soak!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")
-        .on(nodes::with_official_image),
+        .on(nodes::workers),
     soak!(nodes::one_cell_survives_each_fault, "Nodes fail under a cluster with one cell").on(nodes::workers),
     scenario!(nodes::each_node_dies_in_turn, "Each member of etcd loses its node").on(nodes::workers),
     scenario!(nodes::a_cell_with_most_voters_stops_writes, "A cell fails about which admission warns")
@@ -460,6 +460,5 @@ pub const SCENARIOS: &[Scenario] = &[
         .on(nodes::network_volumes),
     scenario!(nodes::instances_on_one_node_depend_on_it, "The node of all instances is drained and dies")
         .on(nodes::workers),
-    scenario!(nodes::assigned_user_ids_work, "The platform assigns the user ids")
-        .on(nodes::with_official_image),
+    scenario!(nodes::assigned_user_ids_work, "The platform assigns the user ids").on(nodes::workers),
 ];

@@ -19,7 +19,7 @@ use rand::{RngExt, SeedableRng};
 use testbed::NodeFault;
 
 pub use assigned_ids::assigned_user_ids_work;
-pub use layouts::{local_volumes, network_volumes, short_form, with_official_image, workers};
+pub use layouts::{local_volumes, network_volumes, short_form, workers};
 pub use pause::the_pause_is_measured;
 pub use quick_start::the_quick_start_survives_each_node;
 pub use turnover::{

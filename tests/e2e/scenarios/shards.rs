@@ -87,7 +87,7 @@ fn manifest(edit: impl FnOnce(&mut Value)) -> anyhow::Result<Manifest> {
     let small = json!({"requests": {"cpu": "10m", "memory": "32Mi"}});
     let spec = &mut cluster["spec"];
     spec["globalTopoServer"]["managedSpec"] =
-        json!({"image": "localhost/multigres/etcd:v3.6.6", "replicas": 1, "resources": small});
+        json!({"image": "localhost/multigres/etcd:v3.6.18", "replicas": 1, "resources": small});
     for section in ["admin", "orchestrator"] {
         spec[section]["spec"] = json!({"image": MULTIGRES, "resources": small});
     }

@@ -100,7 +100,7 @@ pub fn manifest(cluster: &'static str, changes: &[(&str, &str)]) -> anyhow::Resu
     const POSTGRES: &str = "postgres: {resources: {requests: {cpu: 20m, memory: 64Mi}}}";
     let mut text = include_str!("../single.yaml").replace("small", cluster);
     for (after, added) in [
-        ("managedSpec: {", format!("image: \"localhost/multigres/etcd:v3.6.6\", {SMALL}, ")),
+        ("managedSpec: {", format!("image: \"localhost/multigres/etcd:v3.6.18\", {SMALL}, ")),
         ("{spec: {replicas: 0", format!(", image: {IMAGE}, {SMALL}")),
         ("cells:\n", format!("    multiGatewayImage: {IMAGE}\n")),
         ("multiGateway: {", format!("{SMALL}, ")),

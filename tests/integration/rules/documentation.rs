@@ -38,7 +38,7 @@ warnings. Rules marked † are also in the CRDs, and hold even without the webho
 
 A standalone child, which no cluster manages, is also checked by the other rules for the fields that it has.
 
-An update gets only the warnings that it causes, and those about danger to data. An annotation
+An update gets only the warnings that it causes, and those about danger to data or missing fixes. An annotation
 [acknowledges](validate.md#acknowledge-a-warning) a warning that you accept.
 ";
 

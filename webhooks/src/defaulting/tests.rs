@@ -62,7 +62,7 @@ fn a_minimal_cluster_gets_all_defaults() {
 fn the_sample_gets_only_defaults_that_it_lacks() {
     let images = json!({
         "postgres": defaults::POSTGRES_IMAGE,
-        "pgctld": defaults::POSTGRES_IMAGE,
+        "pgctld": defaults::PGCTLD_IMAGE,
         "multiPooler": defaults::MULTIGRES_IMAGE,
         "postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
     });
@@ -187,11 +187,11 @@ fn an_update_does_not_add_an_image_with_pgctld() {
     let postgres = |image: &str| json!({"postgres": image});
     let pgctld = |image: &str| json!({"pgctld": image});
     for (new, old, added) in [
-        (&none, None, Some(defaults::POSTGRES_IMAGE)),
-        (&postgres(stock), None, Some(defaults::POSTGRES_IMAGE)),
-        (&postgres("ghcr.io/cloudnative-pg/postgis:17-3.5"), None, Some(defaults::POSTGRES_IMAGE)),
+        (&none, None, Some(defaults::PGCTLD_IMAGE)),
+        (&postgres(stock), None, Some(defaults::PGCTLD_IMAGE)),
+        (&postgres("ghcr.io/cloudnative-pg/postgis:17-3.5"), None, Some(defaults::PGCTLD_IMAGE)),
         (&postgres(mirrored), None, Some(mirrored)),
-        (&postgres("example.com/team/db:17"), None, Some(defaults::POSTGRES_IMAGE)),
+        (&postgres("example.com/team/db:17"), None, Some(defaults::PGCTLD_IMAGE)),
         (&pgctld("a:1"), None, None),
         (&postgres(stock), Some(&postgres(stock)), None),
         (&none, Some(&postgres(mirrored)), None),
@@ -257,7 +257,7 @@ fn defaults_are_added_per_section() {
             "/databases",
             json!({"managed": false, "images": {"multipooler": "p:1", "postgres": ""}}),
             with_cells(json!({
-                "/spec/databases/images/pgctld": defaults::POSTGRES_IMAGE,
+                "/spec/databases/images/pgctld": defaults::PGCTLD_IMAGE,
                 "/spec/databases/images/postgresExporter": defaults::POSTGRES_EXPORTER_IMAGE,
                 "/spec/databases/postgresql": {"sizing": "Auto"},
                 "/spec/databases/connection": "Direct",

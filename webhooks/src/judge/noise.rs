@@ -10,7 +10,7 @@ use crate::report::{Warning, quote};
 use crate::rules::{DANGERS, RETIRED, RULES, WARNINGS, acknowledged};
 
 /// The warnings about an update, without those that an update without any change would cause too. Warnings about
-/// danger to data stay.
+/// danger to data or missing fixes stay.
 pub(super) fn news<T: Checked>(
     mut warnings: Vec<Warning>,
     old: Option<&Document<'_, T>>,

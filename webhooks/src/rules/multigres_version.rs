@@ -72,7 +72,7 @@ fn used<'a>(view: &View<'a>) -> Vec<Used<'a>> {
     let (stated, mut all) = (spec.multigres_version.as_deref().and_then(Version::parse), Vec::new());
     let mut add = |name: Option<&'a str>, path: &dyn Fn() -> FieldPath| {
         all.push(
-            match name.filter(|name| ![defaults::MULTIGRES_IMAGE, defaults::POSTGRES_IMAGE].contains(name)) {
+            match name.filter(|name| ![defaults::MULTIGRES_IMAGE, defaults::PGCTLD_IMAGE].contains(name)) {
                 Some(name) => {
                     // The stated version comes first, because a mirror may have an early build under such a tag.
                     let later = follows_development(name).then_some(Version::LaterBuild);

@@ -48,7 +48,10 @@ pub fn workers() -> NodeOptions {
     let images = vec![
         Image::etcd().named(defaults::ETCD_IMAGE),
         Image::multigres().named(defaults::MULTIGRES_IMAGE),
-        Image::pgctld().named(defaults::POSTGRES_IMAGE),
+        Image::pgctld().named(defaults::PGCTLD_IMAGE),
+        Image::base_of_pgctld("17").named(defaults::POSTGRES_IMAGE),
+        // An earlier build, which `make upgrade` installs, has this default.
+        Image::etcd().named("gcr.io/etcd-development/etcd:v3.6.6"),
     ];
     let workers = ["a", "b", "c"].map(|zone| format!("eu-central-1{zone}")).into();
     NodeOptions { images, workers, labels: Vec::new(), ..NodeOptions::default() }
@@ -62,13 +65,6 @@ pub fn local_volumes() -> NodeOptions {
 /// The same with volumes that follow their pod.
 pub fn network_volumes() -> NodeOptions {
     NodeOptions { volumes: Volumes::Network, ..local_volumes() }
-}
-
-/// The workers, with the image of PostgreSQL that `docs/production.md` names.
-pub fn with_official_image() -> NodeOptions {
-    let mut options = workers();
-    options.images.push(Image::postgres_17("17.7"));
-    options
 }
 
 /// The manifest of `docs/production.md`, with the testbed's bucket, gateways, less CPU and memory, and further changes.

@@ -6,7 +6,7 @@ spec:
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain}
   globalTopoServer:
     rootPath: /multigres/global
-    managedSpec: {image: "localhost/multigres/etcd:v3.6.6", replicas: 1, resources: &small {requests: {cpu: 10m, memory: 32Mi}}}
+    managedSpec: {image: "localhost/multigres/etcd:v3.6.18", replicas: 1, resources: &small {requests: {cpu: 10m, memory: 32Mi}}}
   admin: {managed: false}
   orchestrator: {spec: {image: &multigres "localhost/multigres/multigres:v0.1.0", resources: *small}}
   cells:

@@ -155,6 +155,12 @@ pub const CREATED: &[Warned] = &[
         |c| c["spec"]["admin"] = json!({"spec": {"image": "multigres/multigres:v1"}}),
     ),
     (
+        "W55",
+        |c| *images(c) = json!({"postgres": "postgres:17.7"}),
+        "PostgreSQL 17.7 lacks the fixes of 17.12; use postgres:17.12-trixie (spec.databases.templates[0].spec.images.postgres)",
+        |c| *images(c) = json!({"postgres": "postgres:17.12-trixie"}),
+    ),
+    (
         "W03",
         |c| *images(c) = json!({"postgres": "example.com/postgres:14.9"}),
         "image \"example.com/postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 18 (\"short\")",

@@ -65,9 +65,9 @@ struct BuiltImage {
 }
 
 impl Image {
-    /// `localhost/multigres/etcd:v3.6.6`.
+    /// `localhost/multigres/etcd:v3.6.18`. The tag `v3.6.6` is the same image, for upgrades.
     pub fn etcd() -> Self {
-        Self::new("etcd", ["v3.6.6"]).with(Source::Tool(&ETCD), "usr/local/bin/etcd")
+        Self::new("etcd", ["v3.6.18", "v3.6.6"]).with(Source::Tool(&ETCD), "usr/local/bin/etcd")
     }
 
     /// `localhost/multigres/multigres:v0.1.0`. The tag `v0.1.0-b` is the same image, for upgrades.
@@ -138,6 +138,20 @@ impl Image {
     /// PostgreSQL 17 of Debian 13 with the directories of the official image: `docker.io/library/postgres:TAG`.
     pub fn postgres_17(tag: &str) -> Self {
         Self::postgres(&layer::POSTGRES_17, "17", tag)
+    }
+
+    /// The official image on which [`Self::pgctld`] is built, without what that adds. Both share their Debian, so this one
+    /// needs no build.
+    pub fn base_of_pgctld(tag: &str) -> Self {
+        let added = [
+            "usr/local/bin/.wh.pgbackrest",
+            "usr/bin/.wh.pgbackrest",
+            "usr/bin/.wh.ps",
+            "usr/bin/.wh.pgrep",
+            "usr/bin/.wh.pkill",
+            "etc/ssl/.wh.certs",
+        ];
+        added.into_iter().fold(Self::postgres(&layer::PGCTLD, "17", tag), Self::without)
     }
 
     /// PostgreSQL 18 of the unstable Debian, like [`Self::postgres_17`].

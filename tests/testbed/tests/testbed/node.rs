@@ -44,7 +44,7 @@ fn etcd_pod() -> serde_json::Result<Pod> {
             "securityContext": { "runAsUser": POSTGRES, "runAsGroup": POSTGRES, "fsGroup": POSTGRES },
             "containers": [{
                 "name": "etcd",
-                "image": "localhost/multigres/etcd:v3.6.6",
+                "image": "localhost/multigres/etcd:v3.6.18",
                 "command": [
                     "etcd",
                     "--data-dir=/data/etcd",

@@ -31,7 +31,7 @@ spec:
       nodeSelector: {topology.kubernetes.io/zone: ZONE}
       containers:
       - name: etcd
-        image: localhost/multigres/etcd:v3.6.6
+        image: localhost/multigres/etcd:v3.6.18
         command: [etcd, --data-dir=/data/etcd, '--listen-client-urls=http://0.0.0.0:2379', '--advertise-client-urls=http://etcd:2379']
         readinessProbe: {httpGet: {path: /readyz, port: 2379}, periodSeconds: 1}
         volumeMounts: [{name: data, mountPath: /data}]

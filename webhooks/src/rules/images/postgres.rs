@@ -10,8 +10,8 @@ use super::Reference;
 
 /// Numbers in the tag of an unknown image that are taken for a version of PostgreSQL.
 const PLAUSIBLE: RangeInclusive<u32> = 10..=19;
-/// The official image on which the default one is built.
-const BASE_OF_DEFAULT: &str = "postgres:17.7";
+/// The official image on which that of pgctld is built.
+const BASE_OF_PGCTLD: &str = "postgres:17.7";
 /// Releases of Debian.
 const RELEASES: [&str; 5] = ["buster", "bullseye", "bookworm", "trixie", "forky"];
 /// For each major version, the first minor ones whose official image is based on bookworm and on trixie.
@@ -123,7 +123,7 @@ impl<'a> PostgresImage<'a> {
     }
 
     fn reference(&self) -> Reference<'a> {
-        Reference::split(if self.name == defaults::POSTGRES_IMAGE { BASE_OF_DEFAULT } else { self.name })
+        Reference::split(if self.name == defaults::PGCTLD_IMAGE { BASE_OF_PGCTLD } else { self.name })
     }
 
     /// The version in the tag. Any image may mark it, as in `0.8.0-pg16`. Those that are named after PostgreSQL begin
@@ -179,7 +179,7 @@ mod tests {
             ("ghcr.io/cloudnative-pg/postgresql:17.6-202509010807-standard-trixie", Some((17, Some(6)))),
             ("ghcr.io/tensorchord/cloudnative-vectorchord:16-0.4.2", Some((16, None))),
             ("ghcr.io/tensorchord/cloudnative-pgvecto.rs:16.5-v0.3.0", Some((16, Some(5)))),
-            (defaults::POSTGRES_IMAGE, Some((17, Some(7)))),
+            (defaults::PGCTLD_IMAGE, Some((17, Some(7)))),
             ("postgres:19beta1", Some((19, None))),
             ("postgres:19rc1-trixie", Some((19, None))),
             ("ghcr.io/cloudnative-pg/postgresql:18beta1-minimal-bookworm", Some((18, None))),

@@ -44,7 +44,11 @@ fn parameter_names_are_checked() {
                 &[&format!("NotSupported {OWN}[transaction_timeout]")],
             ),
             (on("postgres:17.8", own(&later())), &[]),
-            (own(&later()), &[&format!("NotSupported {OWN}[file_extend_method]")]),
+            (own(&later()), &[]),
+            (
+                on("ghcr.io/multigres/pgctld:v0.1.0", own(&later())),
+                &[&format!("NotSupported {OWN}[file_extend_method]")],
+            ),
             (
                 on("postgres:17", own(&later())),
                 &["file_extend_method needs PostgreSQL 17.8; check that image \"postgres:17\" has it"],
