@@ -62,7 +62,7 @@ spec:
             description: Desired state of the object.
             properties:
               admin:
-                description: The admin server. If absent, defaults apply.
+                description: The admin server. By default, none runs.
                 nullable: true
                 properties:
                   managed:
@@ -623,7 +623,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Number of pods. Default: 1."
+                        description: "Number of pods. Default: 0. Without `databases.onlyNeededComponents`, any other field but `image` makes it 1."
                         format: int32
                         maximum: 10.0
                         minimum: 0.0
@@ -970,6 +970,18 @@ spec:
               cells:
                 description: "The cells: failure domains, such as zones, each with its own gateway. Default: one cell, `main`."
                 properties:
+                  impliedLoadBalancers:
+                    description: |-
+                      Gives a load balancer to each gateway that has `tls` or any annotation of its Service, and no `service.type`.
+                      Default: false.
+                    nullable: true
+                    type: boolean
+                  keepGateways:
+                    description: |-
+                      Runs the gateways also while no connection Secret leads to them, for clients that still have their address.
+                      Default: false.
+                    nullable: true
+                    type: boolean
                   managed:
                     description: "If true, the operator creates and manages a MultiCell for each template. Default: true."
                     nullable: true
@@ -993,7 +1005,7 @@ spec:
                           description: The cell's settings.
                           properties:
                             multiGateway:
-                              description: The gateway, through which PostgreSQL clients connect.
+                              description: The gateway, through which PostgreSQL clients connect. If absent, it runs only if a connection Secret leads to it.
                               nullable: true
                               properties:
                                 autoscaled:
@@ -1014,7 +1026,7 @@ spec:
                                   nullable: true
                                   type: string
                                 replicas:
-                                  description: "Number of gateway pods. Default: 2."
+                                  description: "Number of gateway pods. Default: 2. With `databases.onlyNeededComponents`, it is 0 unless a connection Secret leads to them."
                                   format: int32
                                   maximum: 100.0
                                   minimum: 0.0
@@ -1076,7 +1088,9 @@ spec:
                                       nullable: true
                                       type: boolean
                                     type:
-                                      description: "Type of the Service. Default: `LoadBalancer`."
+                                      description: |-
+                                        Type of the Service. Default: `ClusterIP`. Without `databases.onlyNeededComponents`, source ranges or an annotation
+                                        with `balancer` in its key make it `LoadBalancer`.
                                       enum:
                                       - ClusterIP
                                       - NodePort
@@ -1920,7 +1934,7 @@ spec:
                         nullable: true
                         type: string
                       postgres:
-                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
+                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.12`, or one that has pgBackRest and pgctld too."
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -1945,8 +1959,8 @@ spec:
                     type: boolean
                   onlyNeededComponents:
                     description: |-
-                      Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
-                      The Services of gateways have the type `ClusterIP`. A new cluster gets true if it has no `cells.templates`, or a
+                      Changes some defaults: only `replicas` starts an admin server or gateways that no Secret needs, only `service.type`
+                      exposes gateways, and a cell has one orchestrator. A new cluster gets true if it has no `cells.templates`, or a
                       database with `cells`. Default otherwise: false.
                     type: boolean
                   ownersActAs:
@@ -2345,7 +2359,7 @@ spec:
                                 enabled:
                                   description: |-
                                     Adds the address of the instances to the connection Secrets, and lets the clients of the gateways connect to
-                                    it. If the gateways have a certificate, the instances restart to get it. Default: false.
+                                    it. If the database or its gateways have `tls`, the instances restart to get the certificate. Default: false.
                                   nullable: true
                                   type: boolean
                               type: object
@@ -2643,7 +2657,9 @@ spec:
                                       nullable: true
                                       type: boolean
                                     type:
-                                      description: "Type of the Service. Default: `LoadBalancer`."
+                                      description: |-
+                                        Type of the Service. Default: `ClusterIP`. Without `databases.onlyNeededComponents`, source ranges or an annotation
+                                        with `balancer` in its key make it `LoadBalancer`.
                                       enum:
                                       - ClusterIP
                                       - NodePort
@@ -2682,7 +2698,7 @@ spec:
                                   nullable: true
                                   type: string
                                 postgres:
-                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
+                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.12`, or one that has pgBackRest and pgctld too."
                                   maxLength: 512
                                   minLength: 1
                                   nullable: true
@@ -2705,6 +2721,10 @@ spec:
                               description: A running PostgreSQL to import into the new database. Connection Secrets appear after the import.
                               nullable: true
                               properties:
+                                acceptChanges:
+                                  description: "Accepts a `Dump` whose source changes meanwhile. The copy lacks those changes. Default: false."
+                                  nullable: true
+                                  type: boolean
                                 cluster:
                                   description: "The cluster of the source, in this namespace. Default without `secretRef`: this cluster."
                                   maxLength: 63
@@ -6005,6 +6025,26 @@ spec:
                               x-kubernetes-list-map-keys:
                               - name
                               x-kubernetes-list-type: map
+                            tls:
+                              description: |-
+                                Your own certificate for direct clients, with the name `*.NAMESPACE.svc`. Setting it restarts the instances.
+                                Default: `multiGateway.tls` of the primary's cell, or else a certificate of the operator.
+                              nullable: true
+                              properties:
+                                secretRef:
+                                  description: Secret with keys `tls.crt` and `tls.key`. Clients must then use TLS.
+                                  properties:
+                                    name:
+                                      description: Name of the object.
+                                      maxLength: 253
+                                      minLength: 1
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                              required:
+                              - secretRef
+                              type: object
                           type: object
                       required:
                       - name
@@ -6017,7 +6057,7 @@ spec:
                     x-kubernetes-list-type: map
                 type: object
               deletionProtection:
-                description: While true, the cluster cannot be deleted, and no database, table group or pool can be removed from it.
+                description: While true, the cluster, its namespace and its volumes cannot be deleted, and no database, table group or pool can be removed from it.
                 nullable: true
                 type: boolean
               forceRolloutAt:
@@ -7519,8 +7559,8 @@ spec:
                         type: object
                       replicas:
                         description: |-
-                          Number of pods in each cell. Default: 1, or 2 in a cluster with one cell. It is always 1 with
-                          `databases.onlyNeededComponents`.
+                          Number of pods in each cell. Default: 0 if all databases are single instances. Otherwise 1, or 2 in a cluster with
+                          one cell and without `databases.onlyNeededComponents`.
                         format: int32
                         maximum: 3.0
                         minimum: 0.0
@@ -7609,7 +7649,7 @@ spec:
                   internal:
                     description: |-
                       Requires mutual TLS between the components, the managed etcd and the operator, which issues and renews the
-                      certificate. Default: false. Cannot be changed with a managed etcd, or once there is data.
+                      certificate. Default: true. Turning it on replaces all pods. It cannot be turned off afterwards.
                     nullable: true
                     type: boolean
                 type: object
@@ -7996,6 +8036,15 @@ spec:
                         type: string
                     type: object
                 type: object
+              internalTls:
+                description: The stage of a cluster whose components do not all demand TLS. Absent once they do.
+                enum:
+                - "Off"
+                - Etcd
+                - Instances
+                - Closing
+                nullable: true
+                type: string
               observedGeneration:
                 description: Generation of the spec that this status describes, or -1 before the first reconciliation.
                 format: int64
@@ -8403,6 +8452,11 @@ spec:
           spec:
             description: Desired state of the object.
             properties:
+              acceptsPlainText:
+                description: |-
+                  With `pods.internalTlsSecretRef`: also accepts plain text. An etcd that has run without TLS needs this until
+                  `status.readyForTls` is true, and its clients have the certificate.
+                type: boolean
               cell:
                 description: The cell whose topology this etcd stores. Absent for the global topology.
                 maxLength: 63
@@ -9459,6 +9513,9 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              readyForTls:
+                description: "With `spec.acceptsPlainText`: true once each member also accepts TLS, and the others know its address for that."
+                type: boolean
               readyReplicas:
                 description: Members that are ready.
                 format: int32
@@ -11939,7 +11996,9 @@ spec:
                         nullable: true
                         type: boolean
                       type:
-                        description: "Type of the Service. Default: `LoadBalancer`."
+                        description: |-
+                          Type of the Service. Default: `ClusterIP`. Without `databases.onlyNeededComponents`, source ranges or an annotation
+                          with `balancer` in its key make it `LoadBalancer`.
                         enum:
                         - ClusterIP
                         - NodePort
@@ -12509,6 +12568,9 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              plainTopology:
+                description: True if the etcd of `topology` has no TLS, although that of `globalTopology` has.
+                type: boolean
               podAnnotations:
                 additionalProperties:
                   type: string
@@ -13682,7 +13744,7 @@ spec:
                     description: True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
                     type: boolean
                   withoutGateway:
-                    description: True if no gateway runs, because none is needed. The connection Secrets then name none.
+                    description: True if no gateway runs. The connection Secrets then name none.
                     type: boolean
                 required:
                 - host
@@ -13988,6 +14050,10 @@ spec:
                 description: A running PostgreSQL to import into the new database. Connection Secrets appear after the import.
                 nullable: true
                 properties:
+                  acceptChanges:
+                    description: "Accepts a `Dump` whose source changes meanwhile. The copy lacks those changes. Default: false."
+                    nullable: true
+                    type: boolean
                   cluster:
                     description: "The cluster of the source, in this namespace. Default without `secretRef`: this cluster."
                     maxLength: 63
@@ -15640,6 +15706,10 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              closed:
+                description: True while clients are kept out of a new shard, until it has a backup from after its first election.
+                nullable: true
+                type: boolean
               conditions:
                 description: Ready, Progressing, Reconciling, Stalled, and others if they apply.
                 items:
@@ -16999,3 +17069,144 @@ webhooks:
     scope: Namespaced
   sideEffects: None
   timeoutSeconds: 5
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: multigres-operator-namespaces
+  labels:
+    app.kubernetes.io/name: multigres-operator
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: multigres.com/v1alpha1
+    kind: MultigresCluster
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+      - key: multigres.com/admission
+        operator: NotIn
+        values:
+        - disabled
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - namespaces
+      scope: Cluster
+  matchConditions:
+  - name: deletion-protected
+    expression: has(params.spec.deletionProtection) && params.spec.deletionProtection == true
+  - name: not-terminating
+    expression: "!has(oldObject.metadata.deletionTimestamp)"
+  validations:
+  - expression: "false"
+    messageExpression: "'MultigresCluster \"' + params.metadata.name + '\" in this namespace is protected from deletion: set its spec.deletionProtection to false first'"
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: multigres-operator-volumes
+  labels:
+    app.kubernetes.io/name: multigres-operator
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: multigres.com/v1alpha1
+    kind: MultigresCluster
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+      - key: multigres.com/admission
+        operator: NotIn
+        values:
+        - disabled
+    objectSelector:
+      matchExpressions:
+      - key: multigres.com/cluster
+        operator: Exists
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - persistentvolumeclaims
+      scope: Namespaced
+    - apiGroups:
+      - apps
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - statefulsets
+      scope: Namespaced
+  matchConditions:
+  - name: deletion-protected
+    expression: has(params.spec.deletionProtection) && params.spec.deletionProtection == true
+  - name: not-terminating
+    expression: "!has(oldObject.metadata.deletionTimestamp)"
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:multigres-system:multigres-operator', 'system:serviceaccount:kube-system:generic-garbage-collector', 'system:serviceaccount:kube-system:namespace-controller', 'system:kube-controller-manager'])"
+    name: asked-by-others
+  - name: of-this-cluster
+    expression: oldObject.metadata.labels['multigres.com/cluster'] == params.metadata.name
+  validations:
+  - expression: request.kind.kind != 'PersistentVolumeClaim' || !has(dyn(oldObject.spec).volumeName) || oldObject.metadata.?annotations[?'multigres.com/allow-deletion'].orValue('') == 'true'
+    messageExpression: "'it would delete data of MultigresCluster \"' + params.metadata.name + '\", which has deletionProtection: ' + 'if you mean to, first run: kubectl --namespace ' + request.namespace + ' annotate pvc ' + oldObject.metadata.name + ' multigres.com/allow-deletion=true'"
+    reason: Forbidden
+  - expression: dyn(oldObject.spec).?persistentVolumeClaimRetentionPolicy.?whenDeleted.orValue('') != 'Delete' || dyn(request).?options.?propagationPolicy.orValue('') == 'Orphan'
+    messageExpression: "'it would delete data of MultigresCluster \"' + params.metadata.name + '\", which has deletionProtection: ' + 'use --cascade=orphan'"
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: multigres-operator-namespaces
+  labels:
+    app.kubernetes.io/name: multigres-operator
+spec:
+  policyName: multigres-operator-namespaces
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: multigres-operator-namespaces-warnings
+  labels:
+    app.kubernetes.io/name: multigres-operator
+spec:
+  policyName: multigres-operator-namespaces
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions:
+  - Warn
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: multigres-operator-volumes
+  labels:
+    app.kubernetes.io/name: multigres-operator
+spec:
+  policyName: multigres-operator-volumes
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions:
+  - Deny

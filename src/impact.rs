@@ -34,8 +34,10 @@ use crate::apply::are_equivalent;
 use crate::build::{Environment, METRICS_PORT, Manifest, READS, RESTARTED_AT};
 
 /// Arguments of containers, each with the setting from which it comes.
-const SETTINGS: [(&str, &str); 7] = [
+const SETTINGS: [(&str, &str); 9] = [
     ("--watch-targets=", "databases"),
+    ("--grpc-cert=", "tls.internal"),
+    ("--peer-cert-file=", "tls.internal"),
     ("--topo-global-server-addresses=", "globalTopoServer.external"),
     ("--topo-etcd-tls-ca=", "globalTopoServer.external.tls"),
     ("--pg-tls-cert-file=", "multiGateway.tls"),
@@ -194,6 +196,7 @@ impl ImpactCalculator {
         consequences.extend(reloads);
         consequences.extend(roots::departures(&served, &after, new));
         consequences.extend(roots::certificate(old, new));
+        consequences.extend(roots::gets_tls(&before, &after));
         consequences.extend(clients::restricted(&before, &after));
         consequences.extend(contents::changed(&before, &after));
         consequences.extend(additions::limits(&before, &after));

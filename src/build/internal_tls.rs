@@ -14,7 +14,7 @@ use kube::ResourceExt;
 use multigres_certs::{PeerSecrets, Peers, SETTLE, SecretData, Timing};
 use multigres_crds::defaults::ETCD_CLIENT_PORT;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::resolve::cell_etcds;
+use multigres_crds::resolve::{cell_etcds, etcd_tls};
 use multigres_crds::v1alpha1::{MultigresCluster, PodSettings, ReadSecret, StringMap, TopoServer};
 use multigres_crds::{labels, names};
 
@@ -52,6 +52,9 @@ pub fn peers(cluster: &str, namespace: &str, environment: &Environment) -> Peers
 pub fn all_peers(cluster: &MultigresCluster, held: &[TopoServer], environment: &Environment) -> Peers {
     let (name, namespace) = (cluster.name_any(), cluster.namespace_str());
     let mut peers = peers(&name, namespace, environment);
+    if etcd_tls(cluster).is_none() {
+        return peers;
+    }
     let mut cells: BTreeMap<&str, i32> =
         cell_etcds(&cluster.spec).map(|etcd| (etcd.cell.name.as_str(), etcd.replicas)).collect();
     cells.extend(held.iter().filter_map(|etcd| Some((etcd.spec.cell.as_deref()?, etcd.spec.replicas))));

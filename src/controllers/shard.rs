@@ -4,7 +4,7 @@ pub mod restore;
 
 mod backups;
 mod clients;
-mod import;
+pub mod import;
 mod inspection;
 mod instances;
 mod logins;

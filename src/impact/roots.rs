@@ -47,9 +47,17 @@ fn is_exposed(cluster: &MultigresCluster, unit_of: Option<&DatabaseTemplateSpec>
 
 /// Announces a new certificate of the components, which names the etcds of the cells.
 pub fn certificate(old: &MultigresCluster, new: &MultigresCluster) -> Option<Consequence> {
-    resolve::internal_tls(new)?;
+    resolve::etcd_tls(new)?;
     let [before, after] = [old, new]
         .map(|cluster| cell_etcds(&cluster.spec).map(|etcd| &etcd.cell.name).collect::<BTreeSet<_>>());
     let line = "all pods restart, one instance at a time: the certificate of tls.internal names the etcds of the cells";
     (before != after).then(|| (Disruption::InstancesRestarted, line.to_owned()))
+}
+
+/// Announces what the stages of TLS add to the restarts.
+pub fn gets_tls(before: &Children, after: &Children) -> Option<Consequence> {
+    let is_plain = |shard: &MultiShard| shard.spec.pods.internal_tls_secret_ref.is_none();
+    let line = "tls.internal: only the operator elects during the rollout, and gateways pause for seconds after the switchover";
+    let was_plain = |shard: &MultiShard| before.shards.iter().any(|old| is_plain(old) && old.metadata.name == shard.metadata.name);
+    after.shards.iter().any(|shard| !is_plain(shard) && was_plain(shard)).then(|| (Disruption::Restarted, line.to_owned()))
 }

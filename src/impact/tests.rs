@@ -407,9 +407,8 @@ fn only_the_pods_whose_templates_an_upgrade_changes_restart() {
     };
     let instances = "users_db/0-inf: 6 pods restart one at a time, primary last (a newer operator)";
     let has = |format: i32, part: &str| from(format).iter().any(|line| line.starts_with(part));
-    assert!(has(6, instances) && has(6, "multigateway"), "{:#?}", from(6));
-    assert!(has(8, instances) && !has(8, "multigateway"), "{:#?}", from(8));
-    assert_eq!(from(9), [""; 0]);
+    assert!(has(9, instances) && has(9, "multigateway") && !has(9, "multiorch"), "{:#?}", from(9));
+    assert_eq!(from(multigres_crds::migration::FORMAT), [""; 0]);
     assert!(consequences(|cluster| cluster["spec"]["workloadRevision"] = json!(2)).is_empty());
 }
 

@@ -9,14 +9,14 @@ use crate::build::digest::digest;
 
 /// The digest of each kind's pod templates, and the first format that has them. Never change a digest alone.
 const TEMPLATES: [(ChildKind, i32, &str); 5] = [
-    (ChildKind::TopoServer, 10, "7cf58afb7154c7f7"),
-    (ChildKind::MultiAdmin, 10, "72776f964af6a1ca"),
-    (ChildKind::MultiOrch, 10, "692ad7647433fc26"),
-    (ChildKind::MultiCell, 10, "086177ef494f3b0d"),
-    (ChildKind::MultiShard, 10, "c5e66c2981a7c105"),
+    (ChildKind::TopoServer, 10, "e38c14be2ea1b42a"),
+    (ChildKind::MultiAdmin, 10, "66f62cf559a52608"),
+    (ChildKind::MultiOrch, 10, "854cf48ad5043a74"),
+    (ChildKind::MultiCell, 10, "5322d310ee3640a9"),
+    (ChildKind::MultiShard, 10, "b5d76274da624b33"),
 ];
 /// The same for the resolved specs.
-const RESOLVED: (i32, &str) = (10, "c172074b3e6a1a1d");
+const RESOLVED: (i32, &str) = (10, "342f230f90939e19");
 
 /// Clusters that never change, unlike the samples: the shortest one, a single instance, and one with many options.
 fn children() -> [resolve::Children; 3] {

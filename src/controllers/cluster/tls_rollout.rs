@@ -21,6 +21,7 @@ use self::stages::{Facts, PlainPod};
 use super::{Context, window};
 use crate::api_error;
 use crate::controllers::runtime::intervals::POLL_INTERVAL;
+use crate::controllers::shard::import::importer;
 use crate::observe::Observed;
 use crate::status::{TlsState, Trouble};
 
@@ -44,7 +45,7 @@ pub async fn advance(
     }
     let unchanged = Some(TlsState { stage: recorded(cluster).unwrap_or(TlsStage::Off), ..stages::OFF });
     let plain_pods = match plain_pods(cluster, cx).await {
-        Ok(_) if super::paused(cluster) => return (unchanged, None),
+        Ok(_) if super::paused(cluster) => return (unchanged.map(while_paused), None),
         Ok(pods) => pods,
         Err(error) => {
             let message = format!("pods: {}", api_error::message(&error));
@@ -59,9 +60,16 @@ pub async fn advance(
         plain_volumes,
         plain_pods,
         unmanaged: resolve::unmanaged_peer(cluster),
+        importer: cx.stores.shards.of_cluster(cluster).iter().find_map(|shard| importer(shard, cx)),
         neighbor: plain_neighbor(cluster, cx),
     };
     (stages::decide(&facts, children), None)
+}
+
+fn while_paused(state: TlsState) -> TlsState {
+    let risk = if state.stage == TlsStage::Instances { " No orchestrator runs, so nobody replaces a failed primary." } else { "" };
+    let message = format!("The components get TLS once the pause has ended.{risk} Use kubectl multigres resume.");
+    TlsState { message: Some(message), needs_person: true, ..state }
 }
 
 /// Time until the next pass.
@@ -122,7 +130,14 @@ async fn plain_pods(cluster: &MultigresCluster, cx: &Context) -> kube::Result<Ve
     Ok(pods.iter().filter_map(plain).collect())
 }
 
-/// Another cluster that uses the etcd of this one without a certificate.
+/// True if the pods of a cluster are those of its spec.
+fn has_rolled_out(cluster: &MultigresCluster) -> bool {
+    cluster.status.as_ref().is_some_and(|status| {
+        stages::is_at_rest(&cluster.metadata, status.observed_generation, &status.conditions) && !status.has_waiting_changes()
+    }) && !super::paused(cluster)
+}
+
+/// Another cluster that uses the etcd of this one, and whose pods may lack a certificate.
 fn plain_neighbor(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
     let own = resolve::global_endpoints(cluster);
     let neighbor = cx.stores.clusters.find(|other| {
@@ -137,7 +152,7 @@ fn plain_neighbor(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
         let written =
             other.spec.global_topo_server.external.as_ref().and_then(|external| external.tls.as_ref());
         other.uid_str() != cluster.uid_str()
-            && written.is_none_or(|tls| tls.client_cert_secret_ref.is_none())
+            && (written.is_none_or(|tls| tls.client_cert_secret_ref.is_none()) || !has_rolled_out(other))
             && !used.is_disjoint(&own)
     })?;
     Some(format!("{}/{}", neighbor.namespace_str(), neighbor.name_any()))

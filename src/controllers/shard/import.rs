@@ -23,6 +23,7 @@ use super::{Context, backups};
 use crate::apply::patch_params;
 use crate::build::import::Import;
 use crate::build::job::REQUEST;
+use crate::controllers::child;
 use crate::controllers::child::objects::apply;
 use crate::controllers::child::pods::{self, JOB_NAME};
 use crate::controllers::child::topology;
@@ -42,7 +43,7 @@ pub fn is_unfinished(status: Option<&ImportStatus>) -> bool {
 }
 
 /// Name of a shard that follows this one through a replication slot. One that has failed can still recover.
-pub fn importer(source: &MultiShard, cx: &Context) -> Option<String> {
+pub fn importer(source: &MultiShard, cx: &child::Context) -> Option<String> {
     let follows = |other: &MultiShard| {
         recorded(other).is_some_and(|status| status.slot.is_some())
             && other.spec.import_from.as_deref().is_some_and(|from| is_source(source, other, from))

@@ -155,3 +155,13 @@ fn the_etcd_of_a_new_cell_restarts_the_pods_only_with_internal_tls() {
         );
     }
 }
+
+#[test]
+fn turning_tls_on_is_named_as_the_cause_of_each_restart() {
+    let new = with(Some("a"), &["a"]);
+    let mut old = new.clone();
+    old["spec"]["tls"] = json!({"internal": false});
+    let lines = between(old, new);
+    assert!(lines.iter().all(|line| line.contains("tls.internal")), "{lines:#?}");
+    assert!(lines.iter().any(|line| line.contains("only the operator elects")), "{lines:#?}");
+}

@@ -53,8 +53,10 @@ appoint() {
     sync "$SINGLE" "${SINGLE%/*}"
     [ ! -f "$PGDATA/standby.signal" ] || mv "$PGDATA/standby.signal" "$PGDATA/recovery.signal"
     echo 'local all postgres trust' >"$VOLUME/single_hba.conf"
+    log=${POSTGRESQL_LOG:-/dev/null}
+    [ ! -p "$LOG_PIPE" ] || log=$LOG_PIPE
     # The socket is the usual one, because the check for hangs uses it. A hot standby would need the limits of the backup.
-    pg_ctl start -s -t 86400 -D "$PGDATA" -l "${POSTGRESQL_LOG:-/dev/null}" -o "-c listen_addresses= -c port=$PORT" \
+    pg_ctl start -s -t 86400 -D "$PGDATA" -l "$log" -o "-c listen_addresses= -c port=$PORT" \
         -o "-c unix_socket_directories=$SOCKETS -c hba_file=$VOLUME/single_hba.conf -c hot_standby=off"
     trap 'pg_ctl stop -s -D "$PGDATA"' EXIT
     until pg_isready -q -h "$SOCKETS" -p "$PORT" -U postgres -d "$DATABASE"; do

@@ -69,7 +69,7 @@ fn internal_tls_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// Without TLS between the components, they accept commands without authentication.
+    /// Without TLS between the components, they accept commands without authentication. While they get it, a pause stops failovers.
     W30 = cluster: components_without_tls
 );
 
@@ -80,6 +80,11 @@ fn components_without_tls(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         report.warn(
             "tls.internal is false: any pod that reaches a pooler can run SQL as postgres; remove the field",
         );
+    }
+    let is_paused = |view: &View<'_>| view.spec().paused == Some(true);
+    let has_no_orchestrator = |old: &View<'_>| stage(old.cluster) == Some(TlsStage::Instances);
+    if is_paused(&cx.new) && cx.old.as_ref().is_some_and(|old| !is_paused(old) && has_no_orchestrator(old)) {
+        report.warn("paused: no failover until you resume, because no orchestrator runs while the instances get TLS");
     }
 }
 
@@ -123,6 +128,9 @@ mod tests {
             "tls.internal is false: any pod that reaches a pooler can run SQL as postgres; remove the field",
         ];
         create("W30", &[(vec![], &[]), (vec![tls(true)], &[]), (vec![tls(false)], warned)]);
-        update("W30", &[(vec![tls(false)], vec![edit("/spec", "/paused", json!(true))], &[])]);
+        let pause = || vec![edit("/spec", "/paused", json!(true))];
+        let gets_tls = edit("", "/status", json!({"format": 10, "internalTls": "Instances"}));
+        let no_failover = &["paused: no failover until you resume, because no orchestrator runs while the instances get TLS"];
+        update("W30", &[(vec![tls(false)], pause(), &[]), (vec![], pause(), &[]), (vec![gets_tls], pause(), no_failover)]);
     }
 }

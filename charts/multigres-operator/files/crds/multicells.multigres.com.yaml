@@ -183,7 +183,9 @@ spec:
                         nullable: true
                         type: boolean
                       type:
-                        description: "Type of the Service. Default: `LoadBalancer`."
+                        description: |-
+                          Type of the Service. Default: `ClusterIP`. Without `databases.onlyNeededComponents`, source ranges or an annotation
+                          with `balancer` in its key make it `LoadBalancer`.
                         enum:
                         - ClusterIP
                         - NodePort
@@ -753,6 +755,9 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              plainTopology:
+                description: True if the etcd of `topology` has no TLS, although that of `globalTopology` has.
+                type: boolean
               podAnnotations:
                 additionalProperties:
                   type: string

@@ -61,7 +61,7 @@ spec:
             description: Desired state of the object.
             properties:
               admin:
-                description: The admin server. If absent, defaults apply.
+                description: The admin server. By default, none runs.
                 nullable: true
                 properties:
                   managed:
@@ -622,7 +622,7 @@ spec:
                         maxProperties: 64
                         type: object
                       replicas:
-                        description: "Number of pods. Default: 1."
+                        description: "Number of pods. Default: 0. Without `databases.onlyNeededComponents`, any other field but `image` makes it 1."
                         format: int32
                         maximum: 10.0
                         minimum: 0.0
@@ -969,6 +969,18 @@ spec:
               cells:
                 description: "The cells: failure domains, such as zones, each with its own gateway. Default: one cell, `main`."
                 properties:
+                  impliedLoadBalancers:
+                    description: |-
+                      Gives a load balancer to each gateway that has `tls` or any annotation of its Service, and no `service.type`.
+                      Default: false.
+                    nullable: true
+                    type: boolean
+                  keepGateways:
+                    description: |-
+                      Runs the gateways also while no connection Secret leads to them, for clients that still have their address.
+                      Default: false.
+                    nullable: true
+                    type: boolean
                   managed:
                     description: "If true, the operator creates and manages a MultiCell for each template. Default: true."
                     nullable: true
@@ -992,7 +1004,7 @@ spec:
                           description: The cell's settings.
                           properties:
                             multiGateway:
-                              description: The gateway, through which PostgreSQL clients connect.
+                              description: The gateway, through which PostgreSQL clients connect. If absent, it runs only if a connection Secret leads to it.
                               nullable: true
                               properties:
                                 autoscaled:
@@ -1013,7 +1025,7 @@ spec:
                                   nullable: true
                                   type: string
                                 replicas:
-                                  description: "Number of gateway pods. Default: 2."
+                                  description: "Number of gateway pods. Default: 2. With `databases.onlyNeededComponents`, it is 0 unless a connection Secret leads to them."
                                   format: int32
                                   maximum: 100.0
                                   minimum: 0.0
@@ -1075,7 +1087,9 @@ spec:
                                       nullable: true
                                       type: boolean
                                     type:
-                                      description: "Type of the Service. Default: `LoadBalancer`."
+                                      description: |-
+                                        Type of the Service. Default: `ClusterIP`. Without `databases.onlyNeededComponents`, source ranges or an annotation
+                                        with `balancer` in its key make it `LoadBalancer`.
                                       enum:
                                       - ClusterIP
                                       - NodePort
@@ -1919,7 +1933,7 @@ spec:
                         nullable: true
                         type: string
                       postgres:
-                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
+                        description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.12`, or one that has pgBackRest and pgctld too."
                         maxLength: 512
                         minLength: 1
                         nullable: true
@@ -1944,8 +1958,8 @@ spec:
                     type: boolean
                   onlyNeededComponents:
                     description: |-
-                      Changes some defaults: there is no admin server, and gateways and orchestrators run only if a database needs them.
-                      The Services of gateways have the type `ClusterIP`. A new cluster gets true if it has no `cells.templates`, or a
+                      Changes some defaults: only `replicas` starts an admin server or gateways that no Secret needs, only `service.type`
+                      exposes gateways, and a cell has one orchestrator. A new cluster gets true if it has no `cells.templates`, or a
                       database with `cells`. Default otherwise: false.
                     type: boolean
                   ownersActAs:
@@ -2344,7 +2358,7 @@ spec:
                                 enabled:
                                   description: |-
                                     Adds the address of the instances to the connection Secrets, and lets the clients of the gateways connect to
-                                    it. If the gateways have a certificate, the instances restart to get it. Default: false.
+                                    it. If the database or its gateways have `tls`, the instances restart to get the certificate. Default: false.
                                   nullable: true
                                   type: boolean
                               type: object
@@ -2642,7 +2656,9 @@ spec:
                                       nullable: true
                                       type: boolean
                                     type:
-                                      description: "Type of the Service. Default: `LoadBalancer`."
+                                      description: |-
+                                        Type of the Service. Default: `ClusterIP`. Without `databases.onlyNeededComponents`, source ranges or an annotation
+                                        with `balancer` in its key make it `LoadBalancer`.
                                       enum:
                                       - ClusterIP
                                       - NodePort
@@ -2681,7 +2697,7 @@ spec:
                                   nullable: true
                                   type: string
                                 postgres:
-                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.7`, or one that has pgBackRest and pgctld too."
+                                  description: "Image with PostgreSQL: a Debian-based one such as `postgres:17.12`, or one that has pgBackRest and pgctld too."
                                   maxLength: 512
                                   minLength: 1
                                   nullable: true
@@ -2704,6 +2720,10 @@ spec:
                               description: A running PostgreSQL to import into the new database. Connection Secrets appear after the import.
                               nullable: true
                               properties:
+                                acceptChanges:
+                                  description: "Accepts a `Dump` whose source changes meanwhile. The copy lacks those changes. Default: false."
+                                  nullable: true
+                                  type: boolean
                                 cluster:
                                   description: "The cluster of the source, in this namespace. Default without `secretRef`: this cluster."
                                   maxLength: 63
@@ -6004,6 +6024,26 @@ spec:
                               x-kubernetes-list-map-keys:
                               - name
                               x-kubernetes-list-type: map
+                            tls:
+                              description: |-
+                                Your own certificate for direct clients, with the name `*.NAMESPACE.svc`. Setting it restarts the instances.
+                                Default: `multiGateway.tls` of the primary's cell, or else a certificate of the operator.
+                              nullable: true
+                              properties:
+                                secretRef:
+                                  description: Secret with keys `tls.crt` and `tls.key`. Clients must then use TLS.
+                                  properties:
+                                    name:
+                                      description: Name of the object.
+                                      maxLength: 253
+                                      minLength: 1
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                              required:
+                              - secretRef
+                              type: object
                           type: object
                       required:
                       - name
@@ -6016,7 +6056,7 @@ spec:
                     x-kubernetes-list-type: map
                 type: object
               deletionProtection:
-                description: While true, the cluster cannot be deleted, and no database, table group or pool can be removed from it.
+                description: While true, the cluster, its namespace and its volumes cannot be deleted, and no database, table group or pool can be removed from it.
                 nullable: true
                 type: boolean
               forceRolloutAt:
@@ -7518,8 +7558,8 @@ spec:
                         type: object
                       replicas:
                         description: |-
-                          Number of pods in each cell. Default: 1, or 2 in a cluster with one cell. It is always 1 with
-                          `databases.onlyNeededComponents`.
+                          Number of pods in each cell. Default: 0 if all databases are single instances. Otherwise 1, or 2 in a cluster with
+                          one cell and without `databases.onlyNeededComponents`.
                         format: int32
                         maximum: 3.0
                         minimum: 0.0
@@ -7608,7 +7648,7 @@ spec:
                   internal:
                     description: |-
                       Requires mutual TLS between the components, the managed etcd and the operator, which issues and renews the
-                      certificate. Default: false. Cannot be changed with a managed etcd, or once there is data.
+                      certificate. Default: true. Turning it on replaces all pods. It cannot be turned off afterwards.
                     nullable: true
                     type: boolean
                 type: object
@@ -7995,6 +8035,15 @@ spec:
                         type: string
                     type: object
                 type: object
+              internalTls:
+                description: The stage of a cluster whose components do not all demand TLS. Absent once they do.
+                enum:
+                - "Off"
+                - Etcd
+                - Instances
+                - Closing
+                nullable: true
+                type: string
               observedGeneration:
                 description: Generation of the spec that this status describes, or -1 before the first reconciliation.
                 format: int64

@@ -612,7 +612,7 @@ spec:
                     description: True if the gateway requires TLS. The connection Secrets then have the `sslmode` `require`.
                     type: boolean
                   withoutGateway:
-                    description: True if no gateway runs, because none is needed. The connection Secrets then name none.
+                    description: True if no gateway runs. The connection Secrets then name none.
                     type: boolean
                 required:
                 - host
@@ -918,6 +918,10 @@ spec:
                 description: A running PostgreSQL to import into the new database. Connection Secrets appear after the import.
                 nullable: true
                 properties:
+                  acceptChanges:
+                    description: "Accepts a `Dump` whose source changes meanwhile. The copy lacks those changes. Default: false."
+                    nullable: true
+                    type: boolean
                   cluster:
                     description: "The cluster of the source, in this namespace. Default without `secretRef`: this cluster."
                     maxLength: 63
@@ -2570,6 +2574,10 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              closed:
+                description: True while clients are kept out of a new shard, until it has a backup from after its first election.
+                nullable: true
+                type: boolean
               conditions:
                 description: Ready, Progressing, Reconciling, Stalled, and others if they apply.
                 items:

@@ -38,6 +38,11 @@ spec:
           spec:
             description: Desired state of the object.
             properties:
+              acceptsPlainText:
+                description: |-
+                  With `pods.internalTlsSecretRef`: also accepts plain text. An etcd that has run without TLS needs this until
+                  `status.readyForTls` is true, and its clients have the certificate.
+                type: boolean
               cell:
                 description: The cell whose topology this etcd stores. Absent for the global topology.
                 maxLength: 63
@@ -1094,6 +1099,9 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              readyForTls:
+                description: "With `spec.acceptsPlainText`: true once each member also accepts TLS, and the others know its address for that."
+                type: boolean
               readyReplicas:
                 description: Members that are ready.
                 format: int32

@@ -10,11 +10,12 @@
 //!
 //! A child that has TLS never loses it.
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta};
 use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{ChildType, Children};
 use multigres_crds::v1alpha1::{
-    LocalObjectReference, MultiOrch, MultiShard, PodSettings, TlsStage, TopoServer, TopologyReference,
+    PROGRESSING, condition, LocalObjectReference, MultiOrch, MultiShard, PodSettings, TlsStage, TopoServer, TopologyReference,
     TopologyTls,
 };
 
@@ -37,6 +38,8 @@ pub struct Facts {
     pub plain_pods: Vec<PlainPod>,
     /// A section whose children the operator does not manage.
     pub unmanaged: Option<ChildKind>,
+    /// A MultiShard whose import holds up the switchover of one of its shards.
+    pub importer: Option<String>,
     /// Another cluster that uses its etcd without a certificate.
     pub neighbor: Option<String>,
 }
@@ -76,7 +79,9 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
     }
     let has_plain_etcd = facts.observed.topo_server.as_ref().is_some_and(|etcd| is_plain(&etcd.spec.pods));
     let unmanaged = facts.unmanaged.filter(|_| has_plain_etcd || peers(&facts.observed).any(is_plain));
-    if peers(children).any(is_plain) || unmanaged.is_some() {
+    // The orchestrators would be away for as long as the import lasts.
+    let importer = facts.importer.as_ref().filter(|_| all(&facts.observed).all(is_plain));
+    if peers(children).any(is_plain) || unmanaged.is_some() || importer.is_some() {
         // The change waits, as for a window. New children must reach those that run.
         stay_plain(facts, children, Kept::AsWanted);
         etcds(children).for_each(|etcd| etcd.spec.accepts_plain_text &= !is_plain(&etcd.spec.pods));
@@ -88,6 +93,7 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
                 kind.section()
             )
         });
+        let message = message.or(importer.map(|it| format!("The components get TLS once the import of MultiShard {it} has ended.")));
         return Some(TlsState { stage: stage.unwrap_or(TlsStage::Off), message, needs_person: true });
     }
     let waits_for_etcd =
@@ -97,13 +103,17 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
         && peers(&facts.observed).all(is_plain)
     {
         stay_plain(facts, children, Kept::AsRunning);
-        return state(TlsStage::Etcd, message.clone());
+        return state(TlsStage::Etcd, format!("{message} Other changes that restart pods wait for that."));
     }
     if let Some(message) = instances(facts, children) {
         return state(TlsStage::Instances, message);
     }
+    let closing = || state(TlsStage::Closing, "The members of etcd restart in turn, without plain text.".to_owned());
     if !etcds(children).any(|etcd| etcd.spec.accepts_plain_text) {
-        return None;
+        let restarts = |etcd: &TopoServer| {
+            etcd.status.as_ref().is_none_or(|it| !is_at_rest(&etcd.metadata, it.observed_generation, &it.conditions))
+        };
+        return closing().filter(|_| facts.recorded == Some(TlsStage::Closing) && facts.observed.all().any(restarts));
     }
     if let Some(message) = waits_for_etcd {
         return state(TlsStage::Closing, message);
@@ -135,7 +145,7 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
         return state(TlsStage::Closing, "etcd accepts plain text until all components have TLS.".to_owned());
     }
     etcds(children).for_each(|etcd| etcd.spec.accepts_plain_text = false);
-    None
+    closing()
 }
 
 /// Orders the children of each root. Returns what the first root with plain instances waits for.
@@ -262,6 +272,11 @@ fn keep<K: ChildType + ResourceExt + Clone + 'static>(held: &Children, child: &m
 
 fn same<'c, K: ChildType + ResourceExt + 'static>(children: &'c Children, child: &K) -> Option<&'c K> {
     children.all::<K>().find(|other| other.meta().name == child.meta().name)
+}
+
+/// True if an object has a status of its present spec, and is not progressing.
+pub fn is_at_rest(metadata: &ObjectMeta, observed: Option<i64>, conditions: &[Condition]) -> bool {
+    observed == metadata.generation && condition(conditions, PROGRESSING).is_some_and(|it| it.status == "False")
 }
 
 fn is_ready_for_tls(etcd: &TopoServer) -> bool {

@@ -69,8 +69,12 @@ impl World {
     fn facts(&self) -> Facts {
         let mut observed = self.children.clone();
         let ready_for_tls = self.members == [Serves::Both; 3];
-        observed.topo_server.as_mut().unwrap().status =
-            Some(TopoServerStatus { ready_for_tls, ..Default::default() });
+        let progressing = if self.members == [Serves::Tls; 3] { "False" } else { "True" };
+        let condition = json!({
+            "type": PROGRESSING, "status": progressing, "reason": "", "message": "", "lastTransitionTime": "2027-01-01T00:00:00Z",
+        });
+        let conditions = vec![serde_json::from_value(condition).unwrap()];
+        observed.topo_server.as_mut().unwrap().status = Some(TopoServerStatus { conditions, ready_for_tls, ..Default::default() });
         for shard in &mut observed.shards {
             let primary = Some(format!("{}-0", shard.name_any()));
             shard.status = Some(MultiShardStatus { primary, initialized: Truth::True, ..Default::default() });
@@ -99,6 +103,7 @@ impl World {
             let gets_tls = is_plain(&before.spec.pods) && !is_plain(&after.spec.pods);
             assert!(gets_tls || before.spec == after.spec, "the instances would be replaced twice");
         }
+        assert!(self.state.is_some() || self.members == [Serves::Tls; 3], "the status hides an open etcd");
         self.children = children;
     }
 
@@ -169,8 +174,7 @@ proptest! {
             world.check();
         }
         stages.dedup();
-        stages.retain(|stage| *stage != Some(TlsStage::Closing));
-        prop_assert_eq!(stages, [Some(TlsStage::Etcd), Some(TlsStage::Instances), None]);
+        prop_assert_eq!(stages, [Some(TlsStage::Etcd), Some(TlsStage::Instances), Some(TlsStage::Closing), None]);
         prop_assert_eq!(world.members, [Serves::Tls; 3]);
         prop_assert!(world.pods.values().all(|pods| !pods.is_empty() && !pods.contains(&false)));
     }
@@ -246,4 +250,12 @@ fn etcd_stays_open_for_another_cluster() {
     let state = decide(&Facts { neighbor: Some("ns/other".to_owned()), ..facts }, &mut children).unwrap();
     assert!(state.needs_person && state.message.unwrap().contains("ns/other"));
     assert!(children.topo_server.unwrap().spec.accepts_plain_text);
+}
+
+#[test]
+fn the_source_of_an_import_keeps_its_orchestrators() {
+    let facts = Facts { importer: Some("copy".to_owned()), ..World::plain().facts() };
+    let mut children = resolve::children(&cluster(true));
+    assert!(decide(&facts, &mut children).unwrap().message.unwrap().contains("MultiShard copy"));
+    assert!(all(&children).all(is_plain) && children.orch.unwrap().spec.has_pods());
 }
