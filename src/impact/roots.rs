@@ -58,6 +58,6 @@ pub fn certificate(old: &MultigresCluster, new: &MultigresCluster) -> Option<Con
 pub fn gets_tls(before: &Children, after: &Children) -> Option<Consequence> {
     let is_plain = |shard: &MultiShard| shard.spec.pods.internal_tls_secret_ref.is_none();
     let line = "tls.internal: only the operator elects during the rollout, and gateways pause for seconds after the switchover";
-    let was_plain = |shard: &MultiShard| before.shards.iter().any(|old| is_plain(old) && old.metadata.name == shard.metadata.name);
-    after.shards.iter().any(|shard| !is_plain(shard) && was_plain(shard)).then(|| (Disruption::Restarted, line.to_owned()))
+    (before.shards.iter().any(is_plain) && !after.shards.iter().all(is_plain))
+        .then(|| (Disruption::Restarted, line.to_owned()))
 }

@@ -67,8 +67,13 @@ pub async fn advance(
 }
 
 fn while_paused(state: TlsState) -> TlsState {
-    let risk = if state.stage == TlsStage::Instances { " No orchestrator runs, so nobody replaces a failed primary." } else { "" };
-    let message = format!("The components get TLS once the pause has ended.{risk} Use kubectl multigres resume.");
+    let risk = if state.stage == TlsStage::Instances {
+        " No orchestrator runs, so nobody replaces a failed primary."
+    } else {
+        ""
+    };
+    let message =
+        format!("The components get TLS once the pause has ended.{risk} Use kubectl multigres resume.");
     TlsState { message: Some(message), needs_person: true, ..state }
 }
 
@@ -133,7 +138,8 @@ async fn plain_pods(cluster: &MultigresCluster, cx: &Context) -> kube::Result<Ve
 /// True if the pods of a cluster are those of its spec.
 fn has_rolled_out(cluster: &MultigresCluster) -> bool {
     cluster.status.as_ref().is_some_and(|status| {
-        stages::is_at_rest(&cluster.metadata, status.observed_generation, &status.conditions) && !status.has_waiting_changes()
+        stages::is_at_rest(&cluster.metadata, status.observed_generation, &status.conditions)
+            && !status.has_waiting_changes()
     }) && !super::paused(cluster)
 }
 

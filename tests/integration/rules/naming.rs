@@ -9,18 +9,25 @@ pub const CASES: &[Case] = &[
     ("C01", |c| rename(c, "a.b"), &[("Invalid", "metadata.name", "\"a.b\" is not a valid cluster name")]),
     ("C01", |c| generate(c, "preview-"), &[]),
     ("C01", |c| generate(c, &"a".repeat(36)), &[("Invalid", "metadata.generateName", "use at most 35 ")]),
-    ("C26", |c| c["spec"]["tls"] = json!({"internal": true}), &[]),
     (
         "C26",
         |c| {
-            c["spec"]["tls"] = json!({"internal": true});
-            let external = json!({"address": "etcd.example.com:2379", "rootPath": "/zone-a"});
+            cell(c)["spec"]["topoServer"] =
+                json!({"external": {"address": "etcd.example.com:2379", "rootPath": "/zone-a"}})
+        },
+        &[],
+    ),
+    (
+        "C26",
+        |c| {
+            let tls = json!({"clientCertSecretRef": {"name": "etcd-client"}});
+            let external = json!({"address": "etcd.example.com:2379", "rootPath": "/zone-a", "tls": tls});
             cell(c)["spec"]["topoServer"] = json!({"external": external});
         },
         &[(
             "Forbidden",
             "spec.cells.templates[0].spec.topoServer.external",
-            "cannot be used with tls.internal",
+            "cannot use TLS beside a managed etcd",
         )],
     ),
     (

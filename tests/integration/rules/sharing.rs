@@ -48,7 +48,7 @@ fn backed_up(cluster: &mut Value, prefix: &str) {
 
 /// Creates the retained volume of an etcd with one member, and waits until admission knows it.
 pub async fn create_retained_etcd_volume(namespace: &Namespace<'_>) {
-    let labels = json!({ "multigres.com/cluster": LEFT, "multigres.com/component": "etcd" });
+    let labels = json!({ "multigres.com/cluster": LEFT, "multigres.com/component": "etcd", "multigres.com/internal-tls": "true" });
     let claim = json!({
         "apiVersion": "v1", "kind": "PersistentVolumeClaim",
         "metadata": { "name": format!("data-{LEFT}-etcd-0"), "labels": labels },
@@ -116,12 +116,12 @@ pub const CASES: &[Case] = &[
         |c| {
             rename(c, LEFT);
             topology(c)["managedSpec"] = json!({"replicas": 1});
-            c["spec"]["tls"] = json!({"internal": true});
+            c["spec"]["tls"] = json!({"internal": false});
         },
         &[(
             "Forbidden",
             "spec.tls.internal",
-            "an earlier etcd without TLS left volumes (data-left-etcd-0), which store its URLs; turn TLS off, or delete",
+            "an earlier etcd with TLS left volumes (data-left-etcd-0), which store its URLs; turn TLS on, or delete",
         )],
     ),
     ("C30", |c| backed_up(c, "west"), &[]),

@@ -51,11 +51,11 @@ pub const CASES: &[Stored] = &[
                     "cannot be changed from \"short\" to \"full\"",
                 )],
             ),
-            ("U14", |c| c["spec"]["tls"] = json!({"internal": false}), &[]),
+            ("U14", |c| c["spec"]["tls"] = json!({"internal": true}), &[]),
             (
                 "U14",
-                |c| c["spec"]["tls"] = json!({"internal": true}),
-                &[("Invalid", "spec.tls.internal", "cannot be changed from false to true")],
+                |c| c["spec"]["tls"] = json!({"internal": false}),
+                &[("Invalid", "spec.tls.internal", "cannot be turned off")],
             ),
             ("U20", |c| c["spec"]["assignedUserIds"] = json!(false), &[]),
             (

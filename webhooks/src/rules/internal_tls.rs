@@ -84,7 +84,9 @@ fn components_without_tls(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_paused = |view: &View<'_>| view.spec().paused == Some(true);
     let has_no_orchestrator = |old: &View<'_>| stage(old.cluster) == Some(TlsStage::Instances);
     if is_paused(&cx.new) && cx.old.as_ref().is_some_and(|old| !is_paused(old) && has_no_orchestrator(old)) {
-        report.warn("paused: no failover until you resume, because no orchestrator runs while the instances get TLS");
+        report.warn(
+            "paused: no failover until you resume, because no orchestrator runs while the instances get TLS",
+        );
     }
 }
 
@@ -130,7 +132,16 @@ mod tests {
         create("W30", &[(vec![], &[]), (vec![tls(true)], &[]), (vec![tls(false)], warned)]);
         let pause = || vec![edit("/spec", "/paused", json!(true))];
         let gets_tls = edit("", "/status", json!({"format": 10, "internalTls": "Instances"}));
-        let no_failover = &["paused: no failover until you resume, because no orchestrator runs while the instances get TLS"];
-        update("W30", &[(vec![tls(false)], pause(), &[]), (vec![], pause(), &[]), (vec![gets_tls], pause(), no_failover)]);
+        let no_failover = &[
+            "paused: no failover until you resume, because no orchestrator runs while the instances get TLS",
+        ];
+        update(
+            "W30",
+            &[
+                (vec![tls(false)], pause(), &[]),
+                (vec![], pause(), &[]),
+                (vec![gets_tls], pause(), no_failover),
+            ],
+        );
     }
 }

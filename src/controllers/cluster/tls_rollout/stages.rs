@@ -15,8 +15,8 @@ use kube::ResourceExt;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{ChildType, Children};
 use multigres_crds::v1alpha1::{
-    PROGRESSING, condition, LocalObjectReference, MultiOrch, MultiShard, PodSettings, TlsStage, TopoServer, TopologyReference,
-    TopologyTls,
+    LocalObjectReference, MultiOrch, MultiShard, PROGRESSING, PodSettings, TlsStage, TopoServer,
+    TopologyReference, TopologyTls, condition,
 };
 
 use crate::status::TlsState;
@@ -93,7 +93,8 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
                 kind.section()
             )
         });
-        let message = message.or(importer.map(|it| format!("The components get TLS once the import of MultiShard {it} has ended.")));
+        let message = message.or(importer
+            .map(|it| format!("The components get TLS once the import of MultiShard {it} has ended.")));
         return Some(TlsState { stage: stage.unwrap_or(TlsStage::Off), message, needs_person: true });
     }
     let waits_for_etcd =
@@ -108,12 +109,16 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
     if let Some(message) = instances(facts, children) {
         return state(TlsStage::Instances, message);
     }
-    let closing = || state(TlsStage::Closing, "The members of etcd restart in turn, without plain text.".to_owned());
+    let closing =
+        || state(TlsStage::Closing, "The members of etcd restart in turn, without plain text.".to_owned());
     if !etcds(children).any(|etcd| etcd.spec.accepts_plain_text) {
         let restarts = |etcd: &TopoServer| {
-            etcd.status.as_ref().is_none_or(|it| !is_at_rest(&etcd.metadata, it.observed_generation, &it.conditions))
+            etcd.status
+                .as_ref()
+                .is_none_or(|it| !is_at_rest(&etcd.metadata, it.observed_generation, &it.conditions))
         };
-        return closing().filter(|_| facts.recorded == Some(TlsStage::Closing) && facts.observed.all().any(restarts));
+        return closing()
+            .filter(|_| facts.recorded == Some(TlsStage::Closing) && facts.observed.all().any(restarts));
     }
     if let Some(message) = waits_for_etcd {
         return state(TlsStage::Closing, message);
@@ -276,7 +281,8 @@ fn same<'c, K: ChildType + ResourceExt + 'static>(children: &'c Children, child:
 
 /// True if an object has a status of its present spec, and is not progressing.
 pub fn is_at_rest(metadata: &ObjectMeta, observed: Option<i64>, conditions: &[Condition]) -> bool {
-    observed == metadata.generation && condition(conditions, PROGRESSING).is_some_and(|it| it.status == "False")
+    observed == metadata.generation
+        && condition(conditions, PROGRESSING).is_some_and(|it| it.status == "False")
 }
 
 fn is_ready_for_tls(etcd: &TopoServer) -> bool {

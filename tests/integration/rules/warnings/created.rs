@@ -300,12 +300,8 @@ pub const CREATED: &[Warned] = &[
     ),
     (
         "W30",
-        |c| {
-            c["spec"]["tls"] = json!({"internal": true});
-            c["spec"]["networkPolicy"] = json!({"enabled": false});
-        },
-        "tls.internal covers neither HTTP ports nor PostgreSQL itself: close them by networkPolicy.enabled",
-        // A new cluster gets network policies.
+        |c| c["spec"]["tls"] = json!({"internal": false}),
+        "tls.internal is false: any pod that reaches a pooler can run SQL as postgres; remove the field",
         |c| c["spec"]["tls"] = json!({"internal": true}),
     ),
     (

@@ -54,7 +54,8 @@ impl FieldSource<'_> {
                 Field("paused" | "forceRolloutAt" | "switchover" | "persistentVolumeClaimRetentionPolicy"),
                 ..,
             ] => Some(join("spec", path)),
-            [Field("pods"), Field("internalTlsSecretRef"), ..] | [Field("acceptsPlainText" | "plainTopology")] => Some("spec.tls.internal".to_owned()),
+            [Field("pods"), Field("internalTlsSecretRef"), ..]
+            | [Field("acceptsPlainText" | "plainTopology")] => Some("spec.tls.internal".to_owned()),
             [Field("pods"), Field("replaceLostMembers" | "replacedBackupClaims")] => {
                 Some("spec.databases.replaceLostInstances".to_owned())
             }

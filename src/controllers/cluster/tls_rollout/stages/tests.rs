@@ -74,7 +74,8 @@ impl World {
             "type": PROGRESSING, "status": progressing, "reason": "", "message": "", "lastTransitionTime": "2027-01-01T00:00:00Z",
         });
         let conditions = vec![serde_json::from_value(condition).unwrap()];
-        observed.topo_server.as_mut().unwrap().status = Some(TopoServerStatus { conditions, ready_for_tls, ..Default::default() });
+        observed.topo_server.as_mut().unwrap().status =
+            Some(TopoServerStatus { conditions, ready_for_tls, ..Default::default() });
         for shard in &mut observed.shards {
             let primary = Some(format!("{}-0", shard.name_any()));
             shard.status = Some(MultiShardStatus { primary, initialized: Truth::True, ..Default::default() });
