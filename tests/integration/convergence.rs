@@ -52,7 +52,9 @@ async fn few_secrets_are_read_for_a_new_cluster() {
                 && entry.user == OPERATOR
                 && (entry.verb.as_str(), entry.resource.as_str()) == ("get", "secrets")
         });
-        if reads.len() <= 3 {
+        // The cluster reads the two Secrets of the components' certificate. Its five children read one, and so does the client of etcd.
+        let of_certificate = reads.iter().filter(|entry| entry.name.contains("-internal-tls")).count();
+        if of_certificate <= 8 && reads.len() - of_certificate <= 3 {
             return;
         }
     }

@@ -131,11 +131,12 @@ async fn connection_secrets_keep_the_password_in_use() {
 #[tokio::test]
 async fn a_failed_creation_of_a_password_is_retried() {
     let namespace = Installation::shared().await.namespace("password-late").await;
+    // The certificate of the components and its authority fill it.
     let quota = json!({
-        "apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "none"}, "spec": {"hard": {"secrets": "0"}},
+        "apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "none"}, "spec": {"hard": {"secrets": "2"}},
     });
     namespace.apply(&quota.to_string()).await.unwrap();
-    let holds = |quota: &Value| quota["status"]["hard"]["secrets"] == "0";
+    let holds = |quota: &Value| quota["status"]["hard"]["secrets"] == "2";
     namespace.until("resourcequota", "none", "it holds", holds).await;
     namespace.apply(SMALL).await.unwrap();
     let refused = |shard: &Value| shard["status"].to_string().contains("exceeded quota");

@@ -16,6 +16,7 @@ spec:
     rehearse: true
     startAt: "2026-01-02T03:04:05Z"
   switchover: {at: "2026-01-02T03:04:05Z", from: a-0, to: a-1}
+  tls: {internal: false}
   globalTopoServer:
     rootPath: /multigres/fields
     managedSpec:

@@ -229,7 +229,7 @@ impl<'a> ChildResolver<'a> {
             cell: template.name.clone(),
             unit: unit.map(|source| Box::new(source.unit.clone())),
             global_topology: in_root(&self.global_topology, names.as_ref()),
-            plain_topology: has_own_certificate && topology.client_certificate().is_none(),
+            plain_topology: has_own_certificate && topology.tls != self.global_topology.tls,
             topology,
             multi_gateway,
             readers_cell: nearest.filter(|_| has_reads).map(|cell| (*cell).to_owned()),

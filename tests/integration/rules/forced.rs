@@ -90,7 +90,9 @@ async fn no_rule_of_updates_makes_a_client_delete_a_cluster() {
         .await;
 
     // No member of its etcd has started.
-    namespace.resource(children::ETCD.1).create(&children::sound(children::ETCD)).await.allowed();
+    let mut etcd = children::sound(children::ETCD);
+    etcd["spec"]["pods"]["internalTlsSecretRef"] = json!({"name": "alone-internal-tls"});
+    namespace.resource(children::ETCD.1).create(&etcd).await.allowed();
     let grow: fn(&mut Value) = |c| topology(c)["managedSpec"] = json!({"replicas": 5});
     let patch = json!({"spec": edited(before.clone(), grow)["spec"]});
     let is_known = || async { (!clusters.merge("alone", patch.clone()).await.is_allowed()).then_some(()) };
