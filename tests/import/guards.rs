@@ -213,7 +213,7 @@ async fn the_proof_is_timed_against_the_copy() {
         match fs::read_to_string(ends.file("import/step")).unwrap_or_default().trim() {
             "dump the source" | "restore the dump" => copy += last.elapsed(),
             "sum up the source" | "compare the copy" | "look for changes of the source" => {
-                proof += last.elapsed()
+                proof += last.elapsed();
             }
             _ => {}
         }

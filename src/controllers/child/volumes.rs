@@ -102,7 +102,7 @@ pub async fn catch_up(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> 
 pub async fn label_claims(cx: &Context, manifest: &Manifest) -> Result<(), Trouble> {
     let mut wanted = manifest.custom_labels();
     let of_templates =
-        manifest.claim_templates().into_iter().flat_map(|template| template.metadata.labels).flatten();
+        manifest.claim_templates().into_iter().filter_map(|template| template.metadata.labels).flatten();
     wanted.extend(of_templates.filter(|(key, _)| key == labels::INTERNAL_TLS));
     if wanted.is_empty() {
         return Ok(());

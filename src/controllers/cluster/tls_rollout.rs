@@ -45,7 +45,7 @@ pub async fn advance(
     }
     let unchanged = Some(TlsState { stage: recorded(cluster).unwrap_or(TlsStage::Off), ..stages::OFF });
     let plain_pods = match plain_pods(cluster, cx).await {
-        Ok(_) if super::paused(cluster) => return (unchanged.map(while_paused), None),
+        Ok(_) if super::paused(cluster) => return (unchanged.as_ref().map(while_paused), None),
         Ok(pods) => pods,
         Err(error) => {
             let message = format!("pods: {}", api_error::message(&error));
@@ -66,7 +66,7 @@ pub async fn advance(
     (stages::decide(&facts, children), None)
 }
 
-fn while_paused(state: TlsState) -> TlsState {
+fn while_paused(state: &TlsState) -> TlsState {
     let risk = if state.stage == TlsStage::Instances {
         " No orchestrator runs, so nobody replaces a failed primary."
     } else {
@@ -74,7 +74,7 @@ fn while_paused(state: TlsState) -> TlsState {
     };
     let message =
         format!("The components get TLS once the pause has ended.{risk} Use kubectl multigres resume.");
-    TlsState { message: Some(message), needs_person: true, ..state }
+    TlsState { message: Some(message), needs_person: true, stage: state.stage }
 }
 
 /// Time until the next pass.

@@ -43,6 +43,7 @@ pub struct EtcdObservation {
 
 /// A member and the state of its pod.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct SeenPod {
     pub peer: Peer,
     pub uid: Option<String>,

@@ -140,9 +140,9 @@ async fn a_volume_of_a_protected_cluster_is_deleted_only_on_purpose() {
     namespace.must(&["create", "configmap", "owner"]).await;
     let uid = namespace.get("configmap", "owner").await.unwrap()["metadata"]["uid"].take();
     let owner = json!({"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid});
-    let mut owned = claim("owned", "small", Some("any"));
-    owned["metadata"]["ownerReferences"] = json!([owner]);
-    namespace.apply(&owned.to_string()).await.unwrap();
+    let mut dependent = claim("owned", "small", Some("any"));
+    dependent["metadata"]["ownerReferences"] = json!([owner]);
+    namespace.apply(&dependent.to_string()).await.unwrap();
     trial(&["pvc", "owned"]).await.unwrap_err();
     namespace.must(&["delete", "configmap", "owner"]).await;
     until_gone(&namespace, "pvc", "owned").await;

@@ -13,7 +13,7 @@ pub const CASES: &[Case] = &[
         "C26",
         |c| {
             cell(c)["spec"]["topoServer"] =
-                json!({"external": {"address": "etcd.example.com:2379", "rootPath": "/zone-a"}})
+                json!({"external": {"address": "etcd.example.com:2379", "rootPath": "/zone-a"}});
         },
         &[],
     ),

@@ -228,7 +228,7 @@ impl World {
             }
             // etcd refuses.
             MemberChange::AddLearner(_) | MemberChange::Promote(_) | MemberChange::Readdress(..) => {
-                assert_eq!(size, self.members.len())
+                assert_eq!(size, self.members.len());
             }
         }
         assert!(self.has_quorum(), "{change:?} has cost the quorum");

@@ -33,12 +33,12 @@ pub struct Facts {
     pub observed: Children,
     /// The children while a change waits.
     pub held: Children,
-    /// The TopoServers whose volumes may have stored URLs without TLS.
+    /// The etcds whose volumes may have stored URLs without TLS.
     pub plain_volumes: Vec<String>,
     pub plain_pods: Vec<PlainPod>,
     /// A section whose children the operator does not manage.
     pub unmanaged: Option<ChildKind>,
-    /// A MultiShard whose import holds up the switchover of one of its shards.
+    /// A shard whose import holds up a switchover in the cluster.
     pub importer: Option<String>,
     /// Another cluster that uses its etcd without a certificate.
     pub neighbor: Option<String>,
@@ -85,7 +85,7 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
         // The change waits, as for a window. New children must reach those that run.
         stay_plain(facts, children, Kept::AsWanted);
         etcds(children).for_each(|etcd| etcd.spec.accepts_plain_text &= !is_plain(&etcd.spec.pods));
-        let stage = facts.recorded.filter(|_| all(&facts.observed).any(|pods| !is_plain(pods)));
+        let begun = facts.recorded.filter(|_| all(&facts.observed).any(|pods| !is_plain(pods)));
         let message = unmanaged.map(|kind| {
             format!(
                 "The components accept clients without credentials, because the operator cannot give TLS to children that it does \
@@ -95,7 +95,7 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
         });
         let message = message.or(importer
             .map(|it| format!("The components get TLS once the import of MultiShard {it} has ended.")));
-        return Some(TlsState { stage: stage.unwrap_or(TlsStage::Off), message, needs_person: true });
+        return Some(TlsState { stage: begun.unwrap_or(TlsStage::Off), message, needs_person: true });
     }
     let waits_for_etcd =
         unready.map(|etcd| format!("The members of TopoServer {etcd} restart in turn, to serve TLS too."));

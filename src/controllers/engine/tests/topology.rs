@@ -73,7 +73,7 @@ fn create_shard_without_password(server: &Server) -> MultiShard {
     let cluster = serde_json::from_value(cluster("shop")).unwrap();
     let mut shard = resolve::children(&cluster).shards.remove(0);
     shard.status = Some(MultiShardStatus { serving_writes: Truth::True, ..MultiShardStatus::default() });
-    create_certificate(&server);
+    create_certificate(server);
     server.create("multishards", json!(shard));
     server.create(
         "persistentvolumeclaims",
