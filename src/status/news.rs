@@ -26,7 +26,7 @@ pub fn is_news(before: &Value, now: &Value) -> bool {
     })
 }
 
-/// True if a status says only that pods are starting. Other facts, such as the digest of a Secret, must not get lost.
+/// True if a status says only that pods are starting. Other facts, such as the digest of a user's Secret, must not get lost.
 pub fn is_starting(status: &Value) -> bool {
     let mut fields = status.as_object().into_iter().flatten();
     fields.all(|(field, value)| match field.as_str() {
@@ -37,6 +37,8 @@ pub fn is_starting(status: &Value) -> bool {
             })
         }
         "serviceName" | "pools" => true,
+        // This certificate lasts for years.
+        "internalCertificate" => value["renewed"].is_null(),
         _ => value.is_number() || value == "False" || value == "Unknown",
     })
 }
@@ -163,7 +165,7 @@ mod tests {
             "available": "False", "servingWrites": "Unknown", "readyReplicas": 0, "serviceName": "c-admin",
             "pools": { "a": { "desiredInstances": 2, "readyInstances": 0 } },
         });
-        let edits: [(&str, Edit, bool); 5] = [
+        let edits: [(&str, Edit, bool); 7] = [
             ("pods are starting", |_| (), true),
             (
                 "everything is ready",
@@ -176,6 +178,12 @@ mod tests {
                 false,
             ),
             ("a part is available", |now| now["available"] = "True".into(), false),
+            (
+                "the components have a certificate",
+                |now| now["internalCertificate"] = json!({"digest": "d"}),
+                true,
+            ),
+            ("it was renewed", |now| now["internalCertificate"] = json!({"renewed": "now"}), false),
             ("a Secret was read", |now| now["certificate"] = json!({ "name": "tls", "digest": "d" }), false),
         ];
         for (what, edit, expected) in edits {

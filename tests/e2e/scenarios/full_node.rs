@@ -63,8 +63,8 @@ async fn with_a_slow_first_backup(bench: &Bench, manifest: Manifest) -> anyhow::
         timeout(PATIENCE, seen).await.with_context(|| format!("{field} is not {value}"))?
     };
     let held = async {
-        // The poolers make a backup too, before they have data.
-        until("initialized", "True").await?;
+        // The poolers make a backup too, before the first election.
+        until("servingWrites", "True").await?;
         let _throttle = Throttle::start(&bench.node, "backup", 1)?;
         until("conditions[?(@.type=='Ready')].reason", "AwaitingFirstBackup").await?;
         let secrets = get("secrets", "name").await?;
