@@ -6064,7 +6064,7 @@ spec:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
                   without a primary, and replaces one pod at a time, only while every instance is ready. Use it if the rollout
-                  that contains the fix waits with the reason `AwaitingTopology`.
+                  that contains the fix waits with the reason `AwaitingTopology`. It also ends a wait with `AwaitingRoom`.
                 format: date-time
                 nullable: true
                 type: string
@@ -7807,6 +7807,41 @@ spec:
                             description: Time is a wrapper around time.Time which supports correct marshaling to YAML and JSON.  Wrappers are provided for many of the factory methods that the time package offers.
                             format: date-time
                             type: string
+                          maxItems: 100
+                          type: array
+                        keptVolumes:
+                          description: Backup volumes that are away, or that were replaced meanwhile. Each is kept until you delete its PVC.
+                          items:
+                            description: A volume with earlier backups.
+                            properties:
+                              claim:
+                                description: The name of its PVC.
+                                type: string
+                              returned:
+                                description: True if it was replaced, and its node is back. Its times can then be restored.
+                                type: boolean
+                              times:
+                                description: The times that it had when it went away.
+                                items:
+                                  description: Times without a gap in the WAL archive. Both ends can be restored.
+                                  properties:
+                                    from:
+                                      description: The first time.
+                                      format: date-time
+                                      type: string
+                                    until:
+                                      description: The last time. Absent while the range grows, because WAL is archived.
+                                      format: date-time
+                                      nullable: true
+                                      type: string
+                                  required:
+                                  - from
+                                  type: object
+                                maxItems: 100
+                                type: array
+                            required:
+                            - claim
+                            type: object
                           maxItems: 100
                           type: array
                         lastDrill:
@@ -13813,7 +13848,7 @@ spec:
               forceRolloutAt:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
-                  without a primary, and replaces one pod at a time, only while every instance is ready.
+                  without a primary, and replaces one pod at a time, only while every instance is ready. It also ends a wait with `AwaitingRoom`.
                 format: date-time
                 nullable: true
                 type: string
@@ -15619,6 +15654,41 @@ spec:
                       type: string
                     maxItems: 100
                     type: array
+                  keptVolumes:
+                    description: Backup volumes that are away, or that were replaced meanwhile. Each is kept until you delete its PVC.
+                    items:
+                      description: A volume with earlier backups.
+                      properties:
+                        claim:
+                          description: The name of its PVC.
+                          type: string
+                        returned:
+                          description: True if it was replaced, and its node is back. Its times can then be restored.
+                          type: boolean
+                        times:
+                          description: The times that it had when it went away.
+                          items:
+                            description: Times without a gap in the WAL archive. Both ends can be restored.
+                            properties:
+                              from:
+                                description: The first time.
+                                format: date-time
+                                type: string
+                              until:
+                                description: The last time. Absent while the range grows, because WAL is archived.
+                                format: date-time
+                                nullable: true
+                                type: string
+                            required:
+                            - from
+                            type: object
+                          maxItems: 100
+                          type: array
+                      required:
+                      - claim
+                      type: object
+                    maxItems: 100
+                    type: array
                   lastDrill:
                     description: The last restore test.
                     nullable: true
@@ -15801,10 +15871,13 @@ spec:
                     description: The pool of the single instance.
                     type: string
                   step:
-                    description: "`Restarting`: that instance gets its new pod. `Copying`: the others copy its data. `Done`: the shard can fail over."
+                    description: |-
+                      `Restarting`: that instance gets its new pod. `Copying`: the others copy its data. `Enlisting`: they become voters, and
+                      there is no way back. `Done`: the shard can fail over.
                     enum:
                     - Restarting
                     - Copying
+                    - Enlisting
                     - Done
                     type: string
                 required:
@@ -15912,6 +15985,23 @@ spec:
                     description: The digest for which pods are replaced. Absent until the content changes for the first time.
                     nullable: true
                     type: string
+                type: object
+              knownData:
+                additionalProperties:
+                  description: The data that an instance was last seen with.
+                  properties:
+                    claimUid:
+                      description: The uid of its PVC.
+                      type: string
+                    replayedBytes:
+                      description: The bytes of WAL that it has replayed as a standby. Absent while it serves.
+                      format: int64
+                      nullable: true
+                      type: integer
+                  required:
+                  - claimUid
+                  type: object
+                description: The data of each voter, by the name of its pod. An instance whose data is older than this votes like a new copy.
                 type: object
               logicalSlots:
                 description: The logical replication slots of the primary, at most 100. A new primary has only the `followingSlots`.
@@ -16385,6 +16475,13 @@ rules:
   - create
   - patch
   - delete
+- apiGroups:
+  - ""
+  resources:
+  - resourcequotas
+  - limitranges
+  verbs:
+  - list
 - apiGroups:
   - policy
   resources:

@@ -1,5 +1,6 @@
 //! Pure questions about nodes: which of them could take a pod, and which volumes are lost with theirs.
 
+pub mod room;
 pub mod spread;
 #[cfg(test)]
 mod tests;
@@ -8,17 +9,19 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{
     self, Container, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume,
-    PersistentVolumeClaim, PodSpec, Taint, Toleration,
+    PersistentVolumeClaim, PodSpec, ResourceRequirements, Taint, Toleration,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 use multigres_crds::quantity;
 
 const HOSTNAME: &str = "kubernetes.io/hostname";
-/// The taint with which a person says that a node is shut down.
+/// The taint of a node that is shut down. People set it, and so do cloud providers for a machine that is only stopped.
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 /// Annotation of a claim with the node for which its volume was provisioned.
 const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+
+type Amounts = BTreeMap<String, Quantity>;
 
 /// The parts of a Node that decide where pods can run.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,7 +30,7 @@ pub struct Node {
     pub name: String,
     labels: BTreeMap<String, String>,
     taints: Vec<Taint>,
-    allocatable: BTreeMap<String, Quantity>,
+    allocatable: Amounts,
     is_ready: bool,
     is_cordoned: bool,
 }
@@ -80,6 +83,11 @@ impl Node {
             && ["cpu", "memory"].iter().all(|name| fits(name, all().map(|pod| requested(pod, name)).sum()))
     }
 
+    /// True if it runs, and has this volume.
+    pub fn serves(&self, volume: &PersistentVolume) -> bool {
+        self.is_ready && self.reaches(volume)
+    }
+
     fn is_out_of_service(&self) -> bool {
         !self.is_ready && self.taints.iter().any(|taint| taint.key == OUT_OF_SERVICE)
     }
@@ -95,13 +103,17 @@ impl Node {
 /// The node that has taken the volume of a claim with it, because it was deleted or is out of service. A volume of a zone
 /// is never lost, even if that zone has no node.
 pub fn lost_node(claim: &PersistentVolumeClaim, volume: &PersistentVolume, nodes: &[Node]) -> Option<String> {
-    let terms = affinity(volume)?.node_selector_terms.iter();
-    let homes: Option<Vec<_>> = terms.map(|term| named_nodes(term, claim)).collect();
-    let homes = homes?.concat();
+    let homes = homes(claim, volume)?;
     // A node that has just registered may lack the label of its storage driver.
     let has_it = |node: &Node| node.reaches(volume) || homes.contains(&node.name);
     let is_lost = !nodes.is_empty() && nodes.iter().all(|node| node.is_out_of_service() || !has_it(node));
     homes.first().filter(|_| is_lost).cloned()
+}
+
+/// The nodes that have the volume of a claim, if it is a local one.
+pub fn homes(claim: &PersistentVolumeClaim, volume: &PersistentVolume) -> Option<Vec<String>> {
+    let terms = affinity(volume)?.node_selector_terms.iter();
+    Some(terms.map(|term| named_nodes(term, claim)).collect::<Option<Vec<_>>>()?.concat())
 }
 
 /// The nodes to which a term is limited by their names. Storage drivers have labels of their own for these.
@@ -142,10 +154,14 @@ fn tolerates(toleration: &Toleration, taint: &Taint) -> bool {
             || toleration.value.as_deref().unwrap_or_default() == taint.value.as_deref().unwrap_or_default())
 }
 
-/// The request of a pod. Sidecars run beside its containers, and other init containers before them.
 fn requested(pod: &PodSpec, resource: &str) -> i128 {
+    amount(pod, resource, |resources| resources.requests.as_ref())
+}
+
+/// The request or the limit of a pod. Sidecars run beside its containers, and other init containers before them.
+fn amount(pod: &PodSpec, resource: &str, kind: fn(&ResourceRequirements) -> Option<&Amounts>) -> i128 {
     let of = |container: &Container| {
-        container.resources.as_ref().and_then(|it| it.requests.as_ref()?.get(resource)).map_or(0, nanos)
+        container.resources.as_ref().and_then(|it| kind(it)?.get(resource)).map_or(0, nanos)
     };
     let first = || pod.init_containers.iter().flatten();
     let sidecars = first().filter(|container| container.restart_policy.is_some());

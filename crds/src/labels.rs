@@ -48,6 +48,8 @@ pub const ROLE: &str = "multigres.com/role";
 pub const SCHEDULE: &str = "multigres.com/schedule";
 /// Label of etcd's volumes: `"true"` if the members use TLS. The volumes contain the members' URLs.
 pub const INTERNAL_TLS: &str = "multigres.com/internal-tls";
+/// Label of a data claim: `"true"` once its instance has served. No empty database begins beside a retained claim with it.
+pub const HAS_DATA: &str = "multigres.com/has-data";
 /// Label of a claim: the Unix time at which a person has declared its volume lost.
 pub const LOST: &str = "multigres.com/lost";
 /// Label of a child: `"true"` while the cluster manages the child.

@@ -77,6 +77,8 @@ pub enum Reason {
     RehearsalFailed,
     /// Volumes are being expanded. A PVC must be bound first.
     AwaitingVolumeGrowth,
+    /// An instance keeps running, because a quota or the nodes have no room for its new pod. Make room, or take the change back.
+    AwaitingRoom,
     /// An object of the same name is being deleted.
     AwaitingDeletion,
     /// Something was removed from the spec, but `deletionProtection` keeps it.

@@ -11,8 +11,10 @@ pub struct Roles {
     pub primary: Option<String>,
     /// The term of the primary.
     pub term: Option<i64>,
-    /// The end of the primary's WAL.
+    /// The end of the primary's WAL, if its pooler could read that.
     pub written: Option<u64>,
+    /// The furthest position up to which a voting standby has received WAL.
+    pub received: Option<u64>,
     /// Number of changes of the cohort in that term.
     pub subterm: i64,
     /// The pod that the standbys know as their primary, and its term, if it accepts no connection and no election has

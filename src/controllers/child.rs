@@ -180,6 +180,7 @@ pub struct Memory {
     nodes: nodes::NodeWatch,
     lost_volumes: PerObject<lost_volumes::Memory>,
     moves: PerObject<spread::Memory>,
+    volumes: PerObject<nodes::Volumes>,
     /// Secrets that pods read only when they start.
     read_secrets: ReadSecrets,
     /// The same for the certificate of the components.
@@ -200,6 +201,7 @@ impl Memory {
             nodes: nodes::NodeWatch::new(watches),
             lost_volumes: PerObject::new(memories, "lost volumes"),
             moves: PerObject::new(memories, "moves"),
+            volumes: PerObject::new(memories, "persistent volumes"),
             read_secrets: ReadSecrets::new(memories, "read secrets"),
             internal_secrets: ReadSecrets::new(memories, "internal secrets"),
             server_secrets: ReadSecrets::new(memories, "server secrets"),

@@ -30,7 +30,7 @@ pub(super) fn objects(installation: &Installation) -> [Value; 5] {
     ]
 }
 
-/// What a policy refuses to delete.
+/// The objects that a policy refuses to delete.
 struct Refusals {
     resources: Vec<Value>,
     objects: Value,

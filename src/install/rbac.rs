@@ -187,6 +187,8 @@ fn namespaced_rules() -> Vec<Value> {
         // Delete the claim of a lost instance, if the user allows it (`replaceLostInstances`), and the temporary
         // claims of restores and drills.
         rule("", &["persistentvolumeclaims"], &["get", "list", "watch", "create", "patch", "delete"]),
+        // An instance keeps running while a quota has no room for its new pod.
+        rule("", &["resourcequotas", "limitranges"], &["list"]),
         // Gateways and orchestrators have budgets only with some settings.
         rule("policy", &["poddisruptionbudgets"], KEEP_AND_PRUNE),
         // Restores and drills. The next Job replaces the last one.

@@ -53,7 +53,7 @@ pub struct ClusterView {
 pub struct TlsState {
     /// Its stage.
     pub stage: TlsStage,
-    /// What the stage waits for. None while the spec asks for no TLS, or the change has not begun.
+    /// The reason why the stage waits. None while the spec asks for no TLS, or the change has not begun.
     pub message: Option<String>,
     /// True if only a person can end the stage.
     pub needs_person: bool,

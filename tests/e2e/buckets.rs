@@ -1,8 +1,8 @@
 //! An S3 server on the node.
 
 use serde_json::json;
-use testbed::Kubectl;
 use testbed::pki::Authority;
+use testbed::{Image, Kubectl, Node};
 
 use crate::report::Report;
 
@@ -26,6 +26,14 @@ pub async fn serve_buckets(kubectl: &Kubectl, report: &Report) -> anyhow::Result
     }
     kubectl.must_with_stdin(["apply", "-f", "-"], include_str!("s3.yaml")).await?;
     report.command("kubectl apply -f s3.yaml", "");
+    kubectl.must(["-n", NAMESPACE, "wait", "--for=condition=Ready", "pod/s3", "--timeout=4m"]).await.map(drop)
+}
+
+/// Replaces that server by MinIO, with a bucket that keeps each version of a file.
+pub async fn lock_bucket(node: &Node) -> anyhow::Result<()> {
+    node.load(vec![Image::minio()?]).await?;
+    let kubectl = node.kubectl();
+    kubectl.must_with_stdin(["replace", "--force", "-f", "-"], include_str!("minio.yaml")).await?;
     kubectl.must(["-n", NAMESPACE, "wait", "--for=condition=Ready", "pod/s3", "--timeout=4m"]).await.map(drop)
 }
 

@@ -99,13 +99,6 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Like [`Self::applied`], for a cluster without an admin server.
-    pub async fn applied_directly(node: &Node, report: &Report, manifest: Manifest) -> anyhow::Result<Self> {
-        let cluster = Self::serving(node, report, manifest).await?;
-        cluster.ready().await?;
-        Ok(cluster)
-    }
-
     /// Applies a manifest, and waits until a client can write, even if something is not Ready.
     pub async fn serving(node: &Node, report: &Report, manifest: Manifest) -> anyhow::Result<Self> {
         Self::serving_with(node, report, manifest, Ok).await

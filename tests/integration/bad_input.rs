@@ -9,6 +9,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
+use testbed::Options;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -266,4 +267,67 @@ async fn responses_are_counted() {
         assert!(metrics.contains(&line), "{line}: {metrics}");
     }
     assert!(metrics.contains(r#"admission_review_duration_seconds_count{phase="validate"} "#), "{metrics}");
+}
+
+/// Bodies with much work in each byte, as updates of the largest size that the server takes or still decodes.
+fn heavy_reviews() -> Vec<(&'static str, Vec<u8>)> {
+    let list = |item: &str, length: usize| format!("[{}]", vec![item; length].join(","));
+    let pools =
+        format!(r#"{{"name":"a","spec":{{"pools":{}}}}}"#, list(r#"{"cell":1,"primary":1,"replica":1}"#, 20));
+    let keys = Vec::from_iter((0..140_000).map(|number| format!(r#""p{number}":1"#))).join(",");
+    [
+        ("numbers", "/spec/cells/templates", list("0", 1_800_000)),
+        ("databases", "/spec/databases/templates", list(r#"{"name":"a","spec":{"storage":"1Gi"}}"#, 40_000)),
+        ("errors", "/spec/databases/templates", list(&pools, 50)),
+        ("parameters", "/spec/databases", format!(r#"{{"parameters":{{{keys}}}}}"#)),
+        (
+            "managed fields",
+            "/metadata",
+            format!(r#"{{"name":"sound","managedFields":[{{"fieldsV1":{}}}]}}"#, list(r#"{"a":0}"#, 99_000)),
+        ),
+        ("unknown fields", "/spec", format!(r#"{{"paused":1,"x":{}}}"#, list(r#"{"a":0}"#, 99_000))),
+    ]
+    .map(|(what, pointer, text)| {
+        let mut review = review();
+        review["request"]["operation"] = "UPDATE".into();
+        *review["request"]["object"].pointer_mut(pointer).unwrap() = "HEAVY".into();
+        review["request"]["oldObject"] = review["request"]["object"].clone();
+        review["request"]["oldObject"]["spec"]["deletionProtection"] = true.into();
+        (
+            what,
+            review
+                .to_string()
+                .replacen("\"HEAVY\"", &text, 1)
+                .replace("\"HEAVY\"", &text.replacen('1', "2", 1))
+                .into_bytes(),
+        )
+    })
+    .into()
+}
+
+#[tokio::test]
+async fn no_reviews_take_the_memory_of_a_replica() {
+    /// Three quarters of the limit, which leaves room for the caches.
+    const KIB: u64 = 384 << 10;
+    let installation = Installation::start(Options::default()).await.unwrap();
+    let peer = Peer::of(&installation).await;
+    let process = procfs::process::Process::new(installation.operator_pid().unwrap().cast_signed()).unwrap();
+    for (what, body) in heavy_reviews() {
+        let send = async |path| peer.request("POST", path, &body).await;
+        let answers =
+            futures::future::join_all(["/mutate", "/validate"].repeat(16).into_iter().map(send)).await;
+        let count =
+            |code: u16| answers.iter().filter(|it| it.starts_with(&format!("HTTP/1.1 {code} "))).count();
+        let peak = process.status().unwrap().vmhwm.unwrap();
+        println!(
+            "{what}: {} bytes, {} answered, {} refused, {} MiB",
+            body.len(),
+            count(200),
+            count(429),
+            peak >> 10
+        );
+        assert!(count(200) > 0 && count(200) + count(429) == 32, "{what}: {answers:?}");
+        assert!(peak < KIB, "{what}: {peak} KiB");
+    }
+    assert_alive(&installation).await;
 }

@@ -171,6 +171,11 @@
   danger: export RETAINED=pod-0; rm ../awaited-a-backup; stub sleep false
   call: copy_data.sh
   has_acted: *succeeded
+- name: no empty database begins on an unused volume beside those that have served
+  setup: *copy
+  danger: export RETAINED='pod-0 pod-1' HAD_DATA=yes; rm ../awaited-a-backup; stub sleep false
+  call: copy_data.sh
+  has_acted: *succeeded
 - name: no backup replaces data
   setup: &replace |
     install copy_data.sh progress.sh fetch.sh copy_data.sh; export ADVICE=Act OTHERS_SERVE=yes
@@ -214,7 +219,7 @@
   setup: &bucket |
     install check_bucket.sh bucket_errors.sh check_bucket.sh; install mark_bucket.sh bucket_errors.sh marks.sh mark_bucket.sh
     cd ..; rm -r pg_data; stub initdb :
-    stub pgbackrest 'case $* in repo-ls) echo "$TOP" ;; repo-ls*) echo "$MARKS" ;; *create) touch marked ;; esac'
+    stub pgbackrest 'case $* in repo-ls) echo "$TOP" ;; repo-ls*) [ -z "$MARKS" ] || echo "{\"$MARKS/x\":{\"type\":\"file\"}}" ;; *create) touch marked ;; esac'
     export IS_NEW=yes MOVES_TO= OWNER=ns_own_1
     for name in PATH S3_BUCKET S3_ENDPOINT S3_REGION; do export PGBACKREST_REPO1_$name=x; done
   danger: export TOP=archive

@@ -37,14 +37,21 @@
     exec 7<last-start; flock -s 7; kill $server; starts
     flock -u 7; repeated() { test "$(wc -l <"$ROOT/starts")" -ge 2; }; await repeated; uniq "$ROOT/starts"
   prints: 1 1 1 start:a b
-- name: a start that the pooler has just tried, or that of an earlier container, is not repeated
+- name: the start of an earlier container is repeated if the pooler tries none
+  setup: *instance
+  script: |
+    install pg_ctl pg_ctl.sh; stub postgres :; stub pg_ctl 'echo "$1" >>"$ROOT/starts"'; stub date 'echo $(($(/bin/date +%s) + 60))'
+    mkdir -p pg_data/multigres; echo id >pg_data/multigres/single; printf 'start\0' >last-start; answer 2
+    start /bin/sleep 60; await test -s "$ROOT/starts"; uniq "$ROOT/starts"
+  prints: start
+- name: a start that the pooler has just tried is not repeated
   setup: *instance
   script: |
     install pg_ctl pg_ctl.sh; stub postgres :; stub pg_ctl 'echo >>"$ROOT/starts"'; stub date 'stat -c %Y "$ROOT/data/last-start"'
-    touch consensus_term.json; echo start >last-start; answer 2
-    start sh -c 'wc -c <last-start >size; pg_ctl start; exec /bin/sleep 60'; await test -s "$ROOT/starts"
-    next=$(($(wc -l <asked) + 6)); await rounds "$next"; cat size; wc -l <"$ROOT/starts"
-  prints: 0 1
+    touch consensus_term.json; answer 2
+    start sh -c 'pg_ctl start; exec /bin/sleep 60'; await test -s "$ROOT/starts"
+    next=$(($(wc -l <asked) + 6)); await rounds "$next"; wc -l <"$ROOT/starts"
+  prints: "1"
 - name: pgctld finds the wrappers first, gets the signal, and gives the exit code
   setup: *instance
   script: |

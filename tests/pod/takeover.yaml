@@ -5,6 +5,7 @@
     export PGBACKREST_REPO1_PATH=$ROOT/p POOLER_ROLE=pooler OWN_SETTINGS=$ROOT/etc; marks=$ROOT/p/owner
     mkdir -p "$marks/ns_old_1/a" "$ROOT/p/backup"; touch global/pg_control "$ROOT/etc/pg_hba_own.conf"
     stub pgbackrest 'for last; do :; done; [ ! -e "$ROOT/down" ] && case $* in
+      *recurse*json*) ls "$ROOT/p/$last" 2>/dev/null | sed "s|.*|,\"&/x\":{\"type\":\"file\"}|" ;;
       *json*) echo "{\".\":{\"time\":$(case $last in owner*) echo 1000 ;; *) echo "$WRITTEN" ;; esac)}}" ;;
       *repo-ls) ls "$ROOT/p" ;; *repo-ls*) ls "$ROOT/p/$last" 2>/dev/null || : ;; repo-rm*) rm -r "$ROOT/p/$last" ;; *) mkdir -p "${1#*=}" ;; esac'
     stub psql 'case $* in *terminate*) echo 0 ;; *walfile*) echo 000000010000000000000005 ;; esac'; stub pg_ctl :; stub sleep :

@@ -25,7 +25,10 @@ use crate::knowledge::lookup::Lookup;
 use crate::report::{Cause, Reason};
 use crate::verdict::{Decision, Denial, RuleGroup, Verdict};
 use crate::wire::response::Review;
-use crate::wire::review::{self, Malformed, Operation, Request, Undecodable};
+use crate::wire::review::{self, Malformed, Operation, Request, Subject, Undecodable};
+
+/// Maximum number of keys and values in an object. One of the size that etcd stores by default has fewer.
+const MAX_TOKENS: usize = 300_000;
 
 /// The webhook that a review was sent to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,41 +89,33 @@ pub struct NotAReview(pub String);
 /// # Errors
 /// If the body is not a review.
 pub fn handle(phase: Phase, body: &[u8], admission: &Admission) -> Result<Answer, NotAReview> {
-    answer_review(phase, body, |request| decide(phase, request, admission))
-}
-
-/// Answers a review whose decision took too long.
-///
-/// # Errors
-/// If the body is not a review.
-pub fn timed_out(phase: Phase, body: &[u8]) -> Result<Answer, NotAReview> {
-    answer_review(phase, body, |_| Verdict::deny(RuleGroup::Review, Denial::Timeout))
-}
-
-/// Decodes a review, and answers it with the verdict of `decide`. A malformed review is denied.
-fn answer_review(
-    phase: Phase,
-    body: &[u8],
-    decide: impl FnOnce(&Request<'_>) -> Verdict,
-) -> Result<Answer, NotAReview> {
     review::decode(body, |request| match request {
-        Ok(request) => Ok(answer_request(phase, &request, decide)),
+        Ok(request) => Ok(answer_request(phase, &request, admission)),
         Err(Undecodable::NotAReview(why)) => Err(NotAReview(why)),
         Err(Undecodable::Malformed(malformed)) => {
             let Malformed { uid, subject, cause } = *malformed;
-            let (verdict, kind, operation) = (invalid(cause), None, None);
-            let denied_by = verdict.denied_by();
-            Ok(Answer { review: Review::new(uid, subject, verdict), kind, operation, denied_by })
+            Ok(refusal(uid, subject, invalid(cause)))
         }
     })
 }
 
+/// Answers a review whose decision took too long. Its objects are skipped, so this needs no memory.
+///
+/// # Errors
+/// If the body is not a review.
+pub fn timed_out(body: &[u8]) -> Result<Answer, NotAReview> {
+    let (uid, subject) =
+        review::identify(body).ok_or_else(|| NotAReview("the review has no uid".to_owned()))?;
+    Ok(refusal(uid, subject, Verdict::deny(RuleGroup::Review, Denial::Timeout)))
+}
+
+fn refusal(uid: String, subject: Subject, verdict: Verdict) -> Answer {
+    let denied_by = verdict.denied_by();
+    Answer { review: Review::new(uid, subject, verdict), kind: None, operation: None, denied_by }
+}
+
 /// Answers a request, and logs the verdict.
-fn answer_request(
-    phase: Phase,
-    request: &Request<'_>,
-    decide: impl FnOnce(&Request<'_>) -> Verdict,
-) -> Answer {
+fn answer_request(phase: Phase, request: &Request<'_>, admission: &Admission) -> Answer {
     let subject = request.subject();
     // Only at the debug level, because writing a span takes as long as deciding about a small object.
     let span = tracing::debug_span!(
@@ -136,7 +131,7 @@ fn answer_request(
     );
     let started = (!span.is_disabled()).then(Instant::now);
     let (verdict, denied_by) = span.in_scope(|| {
-        let verdict = decide(request);
+        let verdict = decide(phase, request, admission);
         let denied_by = verdict.denied_by();
         tracing::debug!(
             allowed = verdict.allowed(),
@@ -163,6 +158,9 @@ fn decide(phase: Phase, request: &Request<'_>, admission: &Admission) -> Verdict
     }
     if is_exempt(kind, request.user_info.username, &admission.operator_user) {
         return Verdict::allow(RuleGroup::Exemption);
+    }
+    if let Some(cause) = excess(request) {
+        return invalid(cause);
     }
     match (phase, kind, request.operation) {
         (_, _, Operation::Connect) => not_handled(request),
@@ -195,6 +193,15 @@ fn missing_object(request: &Request<'_>) -> Option<Cause> {
     };
     let message = format!("must be an object for {}", request.operation.as_str());
     Some(Cause::new(Reason::Required, field, message))
+}
+
+/// The error for an object whose review would need too much memory.
+fn excess(request: &Request<'_>) -> Option<Cause> {
+    let objects = [request.object?].into_iter().chain(request.old_object);
+    let size = objects.map(|object| object.tokens().len()).find(|size| *size > MAX_TOKENS)?;
+    let message =
+        format!("has {size} keys and values, but at most {MAX_TOKENS} are reviewed; split the cluster");
+    Some(Cause::new(Reason::TooMany, "", message))
 }
 
 fn not_handled(request: &Request<'_>) -> Verdict {

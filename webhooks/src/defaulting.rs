@@ -21,7 +21,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use self::additions::Additions;
-pub(crate) use self::short::outgrows_etcd;
+pub(crate) use self::short::changed_members;
 use crate::document::Document;
 use crate::document::object::Object;
 use crate::document::schema::Strictness;

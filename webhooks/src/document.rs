@@ -34,6 +34,8 @@ pub struct Document<'j, T> {
 /// Maximum number of attempts to deserialize an object, each without one more unusable value. The schema check finds
 /// nearly all of them before the first attempt.
 const ATTEMPTS: usize = 8;
+/// Number of keys and values from which a list that is too long is the only reported error. Its items are then not checked.
+const LARGE: usize = 5_000;
 
 impl<'j, T: HasKind + DeserializeOwned> Document<'j, T> {
     /// Decodes an object.
@@ -64,6 +66,11 @@ impl<'j, T: HasKind + DeserializeOwned> Document<'j, T> {
         json: Json<'j>,
         strictness: Strictness,
     ) -> Result<Self, Cause> {
+        if json.tokens().len() > LARGE
+            && let Some(cause) = schema.and_then(|schema| schema.overlong(json))
+        {
+            return Err(cause);
+        }
         let mut value = json.value().map_err(|error| read_error(&error))?;
         let mut violations = schema.map_or_else(Vec::new, |schema| schema.violations(&mut value, strictness));
         let mut unknown = PathSet::default();

@@ -153,7 +153,7 @@ pub struct MultigresClusterSpec {
     pub tls: Option<ClusterTls>,
     /// For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
     /// without a primary, and replaces one pod at a time, only while every instance is ready. Use it if the rollout
-    /// that contains the fix waits with the reason `AwaitingTopology`.
+    /// that contains the fix waits with the reason `AwaitingTopology`. It also ends a wait with `AwaitingRoom`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub force_rollout_at: Option<Time>,
     /// Requests a planned change of one shard's primary. `kubectl multigres switchover` sets this.

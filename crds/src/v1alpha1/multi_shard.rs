@@ -147,7 +147,7 @@ pub struct MultiShardSpec {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
     /// For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
-    /// without a primary, and replaces one pod at a time, only while every instance is ready.
+    /// without a primary, and replaces one pod at a time, only while every instance is ready. It also ends a wait with `AwaitingRoom`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub force_rollout_at: Option<Time>,
     /// The instances to which the primary returns after a failover. Default: the pool in
@@ -538,6 +538,9 @@ pub struct MultiShardStatus {
     /// The data volume of each instance, by the name of its pod.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub volumes: BTreeMap<String, VolumeUse>,
+    /// The data of each voter, by the name of its pod. An instance whose data is older than this votes like a new copy.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub known_data: BTreeMap<String, KnownData>,
     /// The sizes that data volumes have reached by `growUpTo`, by the name of their pool. New volumes get them too.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub grown_volumes: BTreeMap<String, Quantity>,
@@ -553,6 +556,18 @@ pub struct MultiShardStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20))]
     pub rehearsals: Vec<RehearsalStatus>,
+}
+
+/// The data that an instance was last seen with.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct KnownData {
+    /// The uid of its PVC.
+    pub claim_uid: String,
+    /// The bytes of WAL that it has replayed as a standby. Absent while it serves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<i64>")]
+    pub replayed_bytes: Option<u64>,
 }
 
 /// A pool of instances.

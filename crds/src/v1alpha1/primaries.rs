@@ -4,6 +4,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::{DurabilityPolicy, MultiShard, Truth};
+
 /// The instances to which a primary returns after a failover.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -53,7 +55,8 @@ pub struct SwitchoverStatus {
 pub struct FirstStandbys {
     /// The pool of the single instance.
     pub pool: String,
-    /// `Restarting`: that instance gets its new pod. `Copying`: the others copy its data. `Done`: the shard can fail over.
+    /// `Restarting`: that instance gets its new pod. `Copying`: the others copy its data. `Enlisting`: they become voters, and
+    /// there is no way back. `Done`: the shard can fail over.
     pub step: FirstStandbysStep,
 }
 
@@ -63,5 +66,34 @@ pub struct FirstStandbys {
 pub enum FirstStandbysStep {
     Restarting,
     Copying,
+    Enlisting,
     Done,
+}
+
+impl MultiShard {
+    /// The step of a shard whose spec asks for standbys, and whose data is still that of a single instance.
+    pub fn first_standbys(&self) -> Option<FirstStandbys> {
+        let status =
+            self.status.as_ref().filter(|_| self.spec.durability_policy == DurabilityPolicy::AtLeast2)?;
+        if let Some(recorded) = &status.first_standbys {
+            return Some(recorded.clone()).filter(|recorded| recorded.step != FirstStandbysStep::Done);
+        }
+        // No other policy allows exactly one instance.
+        let mut pools = status.pools.iter().filter(|(_, pool)| pool.desired_instances > 0);
+        let (name, pool) = pools.next().filter(|_| pools.next().is_none())?;
+        let had_one = pool.desired_instances == 1 && status.initialized != Truth::False;
+        had_one.then(|| FirstStandbys { pool: name.clone(), step: FirstStandbysStep::Restarting })
+    }
+
+    /// The pool of the only instance that has ever voted, unless others do or are about to.
+    pub fn only_voter(&self) -> Option<String> {
+        let recorded = self.status.as_ref().and_then(|status| status.first_standbys.clone());
+        match recorded.or_else(|| self.first_standbys()) {
+            Some(first) => (first.step < FirstStandbysStep::Enlisting).then_some(first.pool),
+            None => {
+                let pool = self.spec.voting_pools().find(|pool| pool.replicas > 0);
+                pool.filter(|_| self.spec.durability_policy.is_single()).map(|pool| pool.name.clone())
+            }
+        }
+    }
 }

@@ -278,6 +278,24 @@ pub struct BackupStatus {
     /// The last restore test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_drill: Option<DrillStatus>,
+    /// Backup volumes that are away, or that were replaced meanwhile. Each is kept until you delete its PVC.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub kept_volumes: Vec<KeptVolume>,
+}
+
+/// A volume with earlier backups.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct KeptVolume {
+    /// The name of its PVC.
+    pub claim: String,
+    /// True if it was replaced, and its node is back. Its times can then be restored.
+    #[serde(default)]
+    pub returned: bool,
+    /// The times that it had when it went away.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100))]
+    pub times: Vec<RecoverableRange>,
 }
 
 /// Times without a gap in the WAL archive. Both ends can be restored.

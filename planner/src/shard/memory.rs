@@ -1,8 +1,10 @@
 //! Everything that the planner remembers about a shard. It may be lost when the process ends: the next one waits again.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::time::Duration;
+
+use multigres_crds::v1alpha1::KnownData;
 
 use super::depose::Faults;
 use super::election::Interregnum;
@@ -96,6 +98,11 @@ impl ShardMemory {
     /// The standbys that do not serve, each with the bytes of WAL that its data has unless it was rolled back.
     pub fn reached(&self, shard: &ShardState) -> Vec<(String, u64)> {
         self.reached.of_absent(shard)
+    }
+
+    /// The value of `status.knownData`.
+    pub fn known_data(&self, shard: &ShardState) -> BTreeMap<String, KnownData> {
+        self.reached.record(shard)
     }
 
     /// Remembers that the last handover has not begun, because its checkpoint is still running. That is no failed attempt.

@@ -210,7 +210,9 @@ pub(super) fn update(losses: &mut Losses, shard: &ShardState, steps: &Steps) {
     for (pod, member) in not_following(shard) {
         let new = || Absence { begun: now, since: now, ..Absence::default() };
         let absence = losses.absences.entry(pod.uid.clone()).or_insert_with(new);
-        absence.note_answer(shard.roles.is_silent(&pod.name), now);
+        // A busy pooler omits its facts, while the kubelet sees that PostgreSQL answers.
+        let is_busy = member.unsure && !member.stopped && pod.serving;
+        absence.note_answer(is_busy || shard.roles.is_silent(&pod.name), now);
         absence.note_space(shard.full_volumes.contains(&pod.name), now);
         absence.note_progress(member, now);
         absence.since = absence.since.max(steps.advanced(&pod.uid).unwrap_or_default());

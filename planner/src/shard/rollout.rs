@@ -54,7 +54,10 @@ fn move_all(shard: &ShardState) -> Option<Action> {
 fn idle_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
     // Orchestrators could add a running member to the cohort again right after it has left.
     let may_rejoin = |pod: &Pod| pod.running && shard.roles.is_in_cohort(&pod.name);
-    let is_dead = |pod: &Pod| is_stopped(shard, pod) || (is_idle(shard, pod) && !may_rejoin(pod));
+    // The standbys that a single instance was about to get have no copies that count.
+    let is_spare = |pod: &Pod| shard.durability.is_single() && shard.membership(pod) == Membership::Detached;
+    let is_dead =
+        |pod: &Pod| is_stopped(shard, pod) || is_spare(pod) || (is_idle(shard, pod) && !may_rejoin(pod));
     let dead = shard.surplus().into_iter().filter(|(_, pod)| pod.is_none_or(is_dead));
     let removals = dead.map(|(pool, pod)| {
         let name =
@@ -99,6 +102,10 @@ fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
         && shard.membership(pod) == Membership::Primary;
     if let Some(importer) = shard.importer.as_ref().filter(|_| is_held) {
         return Some(Err(Wait::Import(importer.clone())));
+    }
+    let is_replaced = matches!(action, Action::End { cause: Cause::Outdated(_), .. });
+    if let Some(why) = shard.lacks_room.get(&pod.name).filter(|_| is_replaced && !is_forced(shard)) {
+        return Some(Err(Wait::Room { pod: pod.name.clone(), why: why.clone() }));
     }
     Some(may_go(shard, &pod.name, purpose).map(|()| action))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::names;
-use multigres_crds::v1alpha1::{DurabilityPolicy, Truth};
+use multigres_crds::v1alpha1::{DurabilityPolicy, KnownData, Truth};
 
 use super::{Backups, Handovers};
 use crate::roles::{Role, Roles};
@@ -82,6 +82,12 @@ pub struct ShardState {
     pub hung: Option<String>,
     /// Uid of a standby that follows the primary, but whose pooler has refused each query for a while.
     pub refusing: Option<String>,
+    /// The uids of the data claims, by the names of their pods.
+    pub claims: BTreeMap<String, String>,
+    /// `status.knownData`.
+    pub recorded_data: BTreeMap<String, KnownData>,
+    /// The reason why the successor of an outdated pod could not start, by the name of that pod.
+    pub lacks_room: BTreeMap<String, String>,
 }
 
 /// A pool of a shard.

@@ -29,6 +29,13 @@ pub enum Wait {
     Archive(u32),
     /// This MultiShard follows the primary through a replication slot, which another primary would lack.
     Import(String),
+    /// The successor of an outdated pod could not start.
+    Room {
+        /// The outdated pod.
+        pod: String,
+        /// The cause, and what to do.
+        why: String,
+    },
     /// A volume grows.
     Growth(Growth),
     /// A new pod would not get the password that PostgreSQL has.
@@ -95,6 +102,7 @@ impl Wait {
             Self::Archive(_) => Reason::AwaitingArchive,
             Self::Import(_) => Reason::AwaitingImport,
             Self::Growth(_) => Reason::AwaitingVolumeGrowth,
+            Self::Room { .. } => Reason::AwaitingRoom,
             Self::Consensus => Reason::ConsensusLost,
             Self::Slots(_) => Reason::AwaitingSlots,
             Self::Foreign(reason, _) => *reason,
@@ -145,6 +153,12 @@ impl fmt::Display for Wait {
             Self::Import(shard) => write!(f, "the primary stays until the import into {shard} has ended"),
             Self::Growth(Growth { volume, size, wanted }) => {
                 write!(f, "volume {volume} has {size} of {wanted}")
+            }
+            Self::Room { pod, why } => {
+                write!(
+                    f,
+                    "pod {pod} keeps running, because {why}. To replace it anyway, set spec.forceRolloutAt to the current time"
+                )
             }
             Self::Password => f.write_str("a new pod would not get the password that PostgreSQL has"),
             Self::Foreign(_, message) => f.write_str(message),

@@ -26,6 +26,8 @@ pub struct Archive {
     backlog: Option<(u32, Moment)>,
     /// The backlog of the last check.
     latest: u32,
+    /// Time of the last check at which no file waited.
+    pub complete_at: Option<Moment>,
 }
 
 impl Archive {
@@ -42,6 +44,9 @@ impl Archive {
     pub fn record_check(&mut self, backlog: u32, failed: Option<String>, now: Moment) {
         self.latest = backlog;
         self.has_worked |= failed.is_none();
+        if backlog == 0 && failed.is_none() {
+            self.complete_at = Some(now);
+        }
         let since = self.failed.as_ref().map_or(now, |(_, since)| *since);
         self.failed = failed.map(|segment| (segment, since));
         self.backlog = match self.backlog {

@@ -139,6 +139,12 @@ impl Repository {
         self.occasion.changes += 1;
     }
 
+    /// Forgets the surveys of a volume that has been replaced.
+    pub fn forget(&mut self) {
+        self.note_change();
+        self.found = None;
+    }
+
     /// Notes if the volume replaces a lost one, and has never had a backup. It then gets a new repository.
     pub fn note_new_volume(&mut self, is_new: bool) {
         self.is_new_volume = is_new;

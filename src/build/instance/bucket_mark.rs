@@ -69,13 +69,16 @@ mod tests {
     use super::*;
     use crate::build::{Build, Environment};
 
-    /// A pgBackRest with the directory `p` as its bucket, in which no empty directories exist. `$DURING` runs while it
+    /// A pgBackRest with the directory `p` as its bucket, in which each directory has a file, and a deleted mark stays listed. `$DURING` runs while it
     /// writes. Like the real one, it may warn on both outputs.
     const PGBACKREST: &str = r#"#!/bin/sh
 echo "P00   WARN: configuration file contains invalid option 'repo1-symlink'"
 echo "ERROR: ld.so: object 'agent.so' from LD_PRELOAD cannot be preloaded: ignored." >&2
 case $1 in
-repo-ls) ls "p/${2:-}" 2>/dev/null || true ;;
+repo-ls) [ "$2" = --recurse ] || { ls p; exit; }
+    printf '{".":{"type":"path"},"deleted_c_1":{"type":"path"},"deleted_c_1/x":{"type":"path"}'
+    for name in $(ls "p/$4" 2>/dev/null); do printf ',"%s":{"type":"path"},"%s/x":{"type":"file","size":1}' "$name" "$name"; done
+    echo '}' ;;
 repo-rm) [ "$2" = --recurse ] || exec test ! -e locked; rm -r "p/$3" && { rmdir "p/${3%/*}" || :; } ;;
 *) eval "$DURING"; mkdir -p "${1#*=/}" ;;
 esac"#;

@@ -49,11 +49,12 @@ pub fn file(shard: &MultiShardSpec, status: Option<&MultiShardStatus>) -> (&'sta
 }
 
 /// Tells the script of a new shard which pods have retained volumes, so that no other pod creates an empty database, and their
-/// data is compared with the archive in any case.
-pub fn name_retained(shard: &MultiShard, pods: &[String], manifests: &mut [Manifest]) {
+/// data is compared with the archive in any case. If one of them is known to have data, no pod creates one.
+pub fn name_retained(shard: &MultiShard, pods: &[String], has_data: bool, manifests: &mut [Manifest]) {
     if !pods.is_empty() && !shard.is_initialized() {
         let (name, script) = file(&shard.spec, shard.status.as_ref());
-        set_script(shard, manifests, name, format!("RETAINED='{}'\n{script}", pods.join(" ")));
+        let data = if has_data { "HAD_DATA=yes\n" } else { "" };
+        set_script(shard, manifests, name, format!("RETAINED='{}'\n{data}{script}", pods.join(" ")));
     }
 }
 
@@ -235,17 +236,19 @@ mod tests {
     #[test]
     fn beside_retained_volumes_only_an_unused_one_starts_without_a_backup() {
         let shard = MultiShard::new("shard", shard());
-        for (retained, files, backups, starts) in [
-            ("", "", "", true),
-            ("", "awaited-a-backup", "", true),
-            ("pod-0 pod-1", "", "", true),
-            ("pod-0 pod-1", "awaited-a-backup", "", false),
-            ("pod-0 pod-10", "", "", false),
-            ("pod-0 pod-10", "", LISTED, true),
+        for (retained, has_data, files, backups, starts) in [
+            ("", false, "", "", true),
+            ("", false, "awaited-a-backup", "", true),
+            ("pod-0 pod-1", false, "", "", true),
+            ("pod-0 pod-1", true, "", "", false),
+            ("pod-0 pod-1", true, "of-a-new-shard", "", false),
+            ("pod-0 pod-1", false, "awaited-a-backup", "", false),
+            ("pod-0 pod-10", false, "", "", false),
+            ("pod-0 pod-10", true, "", LISTED, true),
         ] {
             let mut manifests = shard.build(&Environment::default());
             let pods: Vec<String> = retained.split_whitespace().map(String::from).collect();
-            name_retained(&shard, &pods, &mut manifests);
+            name_retained(&shard, &pods, has_data, &mut manifests);
             let mut maps =
                 manifests.into_iter().filter_map(|found| from_value::<ConfigMap>(found.into_body()).ok());
             let script = maps.find_map(|map| map.data?.remove(FILE)).unwrap();

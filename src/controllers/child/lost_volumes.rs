@@ -12,14 +12,16 @@ use multigres_crds::v1alpha1::StringMap;
 use multigres_planner::{Moment, Reason};
 
 use super::{Child, Context, nodes, pods};
-use crate::nodes::{Node, lost_node};
+use crate::nodes::lost_node;
 use crate::status::Trouble;
 use crate::status::obstacle::claims_of;
 
 /// Time for which a pod must be without a node. Nothing is read for the many pods that get one sooner.
 pub const UNSCHEDULED: SignedDuration = SignedDuration::from_secs(30);
-/// Longest time for which a voter waits for a node of its own. Its new volume could not leave a shared one.
-const AWAITS_NODE: SignedDuration = SignedDuration::from_mins(10);
+/// Time for which a deleted Node may join again with its disks, as after `kubeadm reset`.
+const AWAITS_DELETED: Duration = Duration::from_mins(15);
+/// Time for which a Node that is out of service may return. A stopped or fenced machine gets that taint too.
+const AWAITS_STOPPED: Duration = Duration::from_hours(1);
 /// Time in which the pod of a labeled claim is created anew. The label outlasts the return of its node, so it says nothing
 /// about a later pod, which may only wait for the end of a drain.
 const DECLARED_FOR: SignedDuration = SignedDuration::from_mins(15);
@@ -39,13 +41,15 @@ pub struct LostVolume {
     pub verdict: Verdict,
     /// Its node. None if only a person knows it.
     node: Option<String>,
+    /// The time for which its node is awaited, and the moment at which this process began that wait.
+    wait: (Duration, Moment),
 }
 
 /// Tells if a lost volume may be replaced. Its owner must still check that no data depends on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     NeedsConsent,
-    AwaitsNode,
+    AwaitsReturn,
     Replace,
 }
 
@@ -59,13 +63,16 @@ pub async fn find<K: Child>(
 ) -> Vec<LostVolume> {
     let (memory, uid, now) = (&cx.memory.lost_volumes, child.uid_str(), cx.clock.moment());
     let (key, namespace) = ((selector, is_allowed), child.namespace_str());
-    let known = memory.update(uid, |known| known.get(&key).cloned());
-    if let Some((_, lost)) = known.filter(|(at, _)| now.since(*at) < INTERVAL) {
-        return lost;
-    }
-    let (pods, mut lost) = (pods::list(cx, namespace, key.0.clone()).await.unwrap_or_default(), Vec::new());
+    let mut before = match memory.update(uid, |known| known.get(&key).cloned()) {
+        Some((at, lost)) if now.since(at) < INTERVAL => return lost,
+        known => known.map_or_default(|(_, lost)| lost),
+    };
+    let Some(pods) = pods::list(cx, namespace, key.0.clone()).await else { return Vec::new() };
+    let mut lost = Vec::new();
     for pod in &pods {
-        lost.extend(of_pod(cx, namespace, pod, &pods, is_allowed).await);
+        // A pod that has run meanwhile has another uid when it waits again.
+        let before = before.extract_if(.., |lost| Some(&lost.pod_uid) == pod.metadata.uid.as_ref()).next();
+        lost.extend(of_pod(cx, namespace, pod, before, is_allowed).await);
     }
     memory.update(uid, |known| known.insert(key, (now, lost.clone())));
     lost
@@ -75,10 +82,10 @@ async fn of_pod(
     cx: &Context,
     namespace: &str,
     pod: &Pod,
-    all: &[Pod],
+    before: Option<LostVolume>,
     is_allowed: bool,
 ) -> Option<LostVolume> {
-    let spec = pod.spec.as_ref().filter(|spec| spec.node_name.is_none())?;
+    pod.spec.as_ref().filter(|spec| spec.node_name.is_none())?;
     let created = pod.creation_timestamp()?.0;
     let waited = cx.clock.now().0.duration_since(created);
     if waited < UNSCHEDULED || pod.metadata.deletion_timestamp.is_some() {
@@ -92,17 +99,21 @@ async fn of_pod(
     let declared =
         claim.labels().get(labels::LOST).and_then(|time| Timestamp::from_second(time.parse().ok()?).ok());
     let is_labeled = declared.is_some_and(|declared| created.duration_since(declared) <= DECLARED_FOR);
-    let is_used = |node: &Node| all.iter().any(|other| pods::node_of(other) == Some(&node.name));
+    let now = cx.clock.moment();
+    let patience =
+        if nodes.iter().any(|it| Some(&it.name) == node.as_ref()) { AWAITS_STOPPED } else { AWAITS_DELETED };
+    // A stopped machine may be deleted in order to join again.
+    let wait = before.as_ref().map(|it| it.wait).filter(|wait| wait.0 == patience).unwrap_or((patience, now));
     let verdict = match node {
         _ if is_labeled && (is_blind || node.is_some()) => Verdict::Replace,
-        None => return None,
+        // A failed reading does not begin the wait anew, and ends none.
+        None => return before.filter(|before| is_blind && before.verdict != Verdict::Replace),
         Some(_) if !is_allowed => Verdict::NeedsConsent,
-        Some(_) if nodes.iter().any(|node| node.admits(spec) && !is_used(node)) => Verdict::Replace,
-        Some(_) if waited < AWAITS_NODE => Verdict::AwaitsNode,
+        Some(_) if now.since(wait.1) < patience => Verdict::AwaitsReturn,
         Some(_) => Verdict::Replace,
     };
     let (claim_uid, pod_uid) = (claim.uid()?, pod.uid()?);
-    Some(LostVolume { claim: claim.name_any(), claim_uid, pod: pod.name_any(), pod_uid, verdict, node })
+    Some(LostVolume { claim: claim.name_any(), claim_uid, pod: pod.name_any(), pod_uid, verdict, node, wait })
 }
 
 impl LostVolume {
@@ -115,13 +126,15 @@ impl LostVolume {
     /// The problem for the status. `once` is the condition under which its owner replaces a volume.
     pub fn trouble<K: Child>(&self, child: &K, once: &str) -> Trouble {
         let (cluster, namespace) = (child.cluster(), child.namespace_str());
+        let command = format!("kubectl multigres replace-lost {cluster} --namespace {namespace}");
         let next = match self.verdict {
-            Verdict::NeedsConsent => {
+            Verdict::NeedsConsent => format!("Unless the node returns, run {command}"),
+            Verdict::AwaitsReturn => {
+                let minutes = self.wait.0.as_secs() / 60;
                 format!(
-                    "Unless the node returns, run kubectl multigres replace-lost {cluster} --namespace {namespace}"
+                    "It is replaced if the node stays away for {minutes} minutes. To replace it now, run {command}"
                 )
             }
-            Verdict::AwaitsNode => "It is replaced once a node is free, or else after ten minutes".to_owned(),
             Verdict::Replace => format!("It is replaced once {once}"),
         };
         let lasting = self.verdict == Verdict::NeedsConsent;

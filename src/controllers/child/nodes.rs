@@ -1,15 +1,15 @@
-//! Reads the nodes and the persistent volumes. They matter only while voters share a node, or a pod gets none. The operator also
-//! works without the permission to read them.
+//! Reads the nodes and the persistent volumes. The operator also works without the permission to read them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use k8s_openapi::api::core::v1::{self, PersistentVolume, PersistentVolumeClaim};
-use kube::api::Api;
+use k8s_openapi::api::core::v1::{self, PersistentVolume, PersistentVolumeClaim, Pod};
+use kube::api::{Api, ListParams};
 use kube::runtime::watcher::{self, Event, watcher};
 use kube::{Client, ResourceExt};
+use multigres_crds::kind::StoredObject;
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -17,8 +17,8 @@ use tokio_util::task::AbortOnDropHandle;
 use super::Context;
 use crate::api_error;
 use crate::controllers::runtime::intervals::FAST_POLL_INTERVAL;
-use crate::nodes::Node;
-use crate::observe::WATCH_SECONDS;
+use crate::nodes::{Node, homes};
+use crate::observe::{ObjectKey, WATCH_SECONDS};
 
 /// Longest time for which a pass waits for the first list.
 const FIRST_LIST: Duration = Duration::from_secs(2);
@@ -96,6 +96,53 @@ pub async fn claim(cx: &Context, namespace: &str, name: &str) -> Option<Persiste
 pub async fn volume(cx: &Context, claim: &PersistentVolumeClaim) -> Option<PersistentVolume> {
     let name = claim.spec.as_ref()?.volume_name.as_ref()?;
     or_log("a persistent volume", Api::all(cx.client.clone()).get(name).await)
+}
+
+/// The volume of a bound claim.
+pub struct Bound {
+    pub volume: PersistentVolume,
+    /// True if it belongs to a node.
+    pub is_local: bool,
+}
+
+/// The readings of [`bound`] for a child, by the name of the claim, each with the uid of the claim.
+pub type Volumes = BTreeMap<String, (String, Option<Arc<Bound>>)>;
+
+/// The volume of a claim, which is read only once. None if it is not bound, or the operator may not read it.
+pub async fn bound(child: &impl StoredObject, cx: &Context, name: &str) -> kube::Result<Option<Arc<Bound>>> {
+    let (memory, namespace) = (&cx.memory.volumes, child.namespace_str());
+    let seen = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, name));
+    let Some(seen) = seen.filter(|seen| seen.claim.as_ref().is_some_and(|claim| claim.bound)) else {
+        return Ok(None);
+    };
+    let known = memory.update(child.uid_str(), |known| known.get(name).cloned());
+    if let Some((_, bound)) = known.filter(|(uid, _)| *uid == seen.uid) {
+        return Ok(bound);
+    }
+    let claim: PersistentVolumeClaim = Api::namespaced(cx.client.clone(), namespace).get(name).await?;
+    let Some(volume) = claim.spec.as_ref().and_then(|spec| spec.volume_name.as_ref()) else {
+        return Ok(None);
+    };
+    let bound = match Api::<PersistentVolume>::all(cx.client.clone()).get(volume).await {
+        Ok(volume) => {
+            let is_local = homes(&claim, &volume).is_some();
+            Some(Arc::new(Bound {
+                volume: PersistentVolume { spec: volume.spec, ..Default::default() },
+                is_local,
+            }))
+        }
+        Err(kube::Error::Api(status)) if [403, 404].contains(&status.code) => None,
+        Err(error) => return Err(error),
+    };
+    memory.update(child.uid_str(), |known| known.insert(name.to_owned(), (seen.uid, bound.clone())));
+    Ok(bound)
+}
+
+/// The pods that use the resources of a node. Empty if the operator may list pods only in some namespaces.
+pub async fn pods_on(cx: &Context, node: &str) -> Vec<Pod> {
+    let fields = format!("spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed");
+    let pods = Api::<Pod>::all(cx.client.clone()).list(&ListParams::default().fields(&fields)).await;
+    pods.map_or_default(|pods| pods.items)
 }
 
 fn or_log<T>(what: &str, result: kube::Result<T>) -> Option<T> {

@@ -182,7 +182,8 @@ async fn events(cx: &Context, namespace: &str, uid: &str) -> Vec<Event> {
     read(cx, namespace, &about).await.unwrap_or_default()
 }
 
-async fn read<K>(cx: &Context, namespace: &str, params: &ListParams) -> Option<Vec<K>>
+/// The objects of a kind. None if the API server does not answer.
+pub async fn read<K>(cx: &Context, namespace: &str, params: &ListParams) -> Option<Vec<K>>
 where
     K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
 {

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Pod, PodSpec};
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
-use kube::api::{Api, ListParams};
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{DEPENDS_ON_ONE_NODE, StringMap, condition};
 use multigres_planner::{Moment, Reason};
@@ -22,7 +21,7 @@ use crate::status::obstacle::{claims_of, shares_a_node};
 /// Time after which a search is repeated if no watch reports the end of its hindrance.
 const INTERVAL: Duration = Duration::from_mins(1);
 /// Largest number of nodes whose pods are counted in one search.
-const MEASURED_NODES: usize = 20;
+pub const MEASURED_NODES: usize = 20;
 
 /// The voters of a child.
 pub struct Voters<'a> {
@@ -212,18 +211,14 @@ async fn move_of(
     targets.retain(|node| !tried.contains(&node.name));
     any_or(&targets, Hindrance::Tried)?;
     for (full, node) in targets.iter().enumerate() {
-        if full >= MEASURED_NODES || node.has_room(spec, &pods_on(cx, &node.name).await) {
+        let others = async {
+            Vec::from_iter(nodes::pods_on(cx, &node.name).await.into_iter().filter_map(|pod| pod.spec))
+        };
+        if full >= MEASURED_NODES || node.has_room(spec, &others.await) {
             // The scheduler may choose any of the remaining nodes.
             let targets = targets[full..].iter().map(|node| node.name.clone()).collect();
             return Ok(Move { pod: name, uid, targets, from: layout.clone() });
         }
     }
     Err(Hindrance::Room)
-}
-
-/// The pods that use the resources of a node. Empty if the operator may list pods only in some namespaces.
-async fn pods_on(cx: &Context, node: &str) -> Vec<PodSpec> {
-    let fields = format!("spec.nodeName={node},status.phase!=Succeeded,status.phase!=Failed");
-    let pods = Api::<Pod>::all(cx.client.clone()).list(&ListParams::default().fields(&fields)).await;
-    pods.into_iter().flatten().filter_map(|pod| pod.spec).collect()
 }

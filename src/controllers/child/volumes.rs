@@ -5,6 +5,7 @@
 mod detach;
 pub mod retention;
 mod unbound;
+mod used;
 
 use std::sync::Arc;
 
@@ -23,6 +24,7 @@ use multigres_planner::Reason;
 use multigres_planner::shard::Growth;
 use serde_json::json;
 
+pub use self::used::{data_claims, has_retained_data, label_used};
 use super::Context;
 use crate::api_error;
 use crate::apply::patch_params;

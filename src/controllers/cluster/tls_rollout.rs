@@ -44,8 +44,10 @@ pub async fn advance(
         return (None, None);
     }
     let unchanged = Some(TlsState { stage: recorded(cluster).unwrap_or(TlsStage::Off), ..stages::OFF });
+    if super::paused(cluster) {
+        return (unchanged.as_ref().map(while_paused), None);
+    }
     let plain_pods = match plain_pods(cluster, cx).await {
-        Ok(_) if super::paused(cluster) => return (unchanged.as_ref().map(while_paused), None),
         Ok(pods) => pods,
         Err(error) => {
             let message = format!("pods: {}", api_error::message(&error));
@@ -61,9 +63,22 @@ pub async fn advance(
         plain_pods,
         unmanaged: resolve::unmanaged_peer(cluster),
         importer: cx.stores.shards.of_cluster(cluster).iter().find_map(|shard| importer(shard, cx)),
+        awaits_window: awaits_window(cluster, cx),
         neighbor: plain_neighbor(cluster, cx),
     };
     (stages::decide(&facts, children), None)
+}
+
+/// True if the status says that TLS waits for an import, no window is open, and nobody has asked for a start since.
+fn awaits_window(cluster: &MultigresCluster, cx: &Context) -> bool {
+    let (status, now) = (cluster.status.as_ref(), cx.clock.now().0);
+    status
+        .is_some_and(|status| status.conditions.iter().any(|it| it.message.starts_with(stages::AFTER_IMPORT)))
+        && cluster
+            .spec
+            .changes
+            .as_ref()
+            .is_some_and(|it| it.next_window(now).is_some() && !it.is_start_requested(status))
 }
 
 fn while_paused(state: &TlsState) -> TlsState {

@@ -1,10 +1,12 @@
 //! Backups of shards: their part of the snapshot, the steps that the planner chooses, and their upkeep.
 //! Long operations run in the background (`tasks.rs`).
 
+pub mod kept;
 pub mod lost_volume;
 pub mod memory;
 
 mod archive;
+mod autoscalers;
 mod mark;
 mod readers;
 mod records;
@@ -23,10 +25,9 @@ use multigres_crds::v1alpha1::{
     BackupType, MultiShard, MultigresBackup, MultigresBackupStatus, Truth, condition,
 };
 use multigres_planner::backup::part;
-use multigres_planner::backup::survey::Chain;
+use multigres_planner::backup::survey::{Chain, Fault};
 use multigres_planner::shard::{Activity, BackupRequest, BackupStep, Backups, Decision, ShardState};
 use multigres_planner::upkeep::repository::Found;
-use serde_json::json;
 
 use self::readers::{has_reader, is_copying};
 use self::records::{is_about, key};
@@ -34,9 +35,7 @@ use self::report::{announce, report};
 use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
 use super::Context;
-use crate::api_error;
 use crate::controllers::child::{topology, upgrade};
-use crate::observe::{ObjectKey, Observed};
 use crate::status::ConditionState;
 use crate::status::backups::BACKED_UP;
 use crate::topology::{Access, Expiry, PoolerId, Roles};
@@ -105,46 +104,15 @@ pub async fn keep_up(
             // A full backup would let the oldest one expire.
             ensure(shard, cx, &upgrade::backup_occasion(), BackupType::Incremental).await;
         }
-        hold_off_autoscalers(shard, cx, state).await;
+        if let Err(error) = Box::pin(autoscalers::hold_off(shard, cx, state)).await {
+            tracing::debug!(error = crate::api_error::message(&error), "cannot read a volume");
+        }
         maintain(shard, cx, state, decision.activity).await;
     }
-    let report = report(shard, cx, state, next);
+    let mut report = report(shard, cx, state, next);
+    Box::pin(kept::offer(shard, cx, &mut report.status)).await;
     announce(shard, cx, &report.condition).await;
     report
-}
-
-/// Keeps autoscalers from the pod of a running backup, its primary and its server. Without one, it would begin again.
-async fn hold_off_autoscalers(shard: &MultiShard, cx: &Context, state: &ShardState) {
-    let source = state.backups.requests.iter().find_map(|request| request.part.as_ref()?.pooler.as_ref());
-    // The primary may be unknown for a moment.
-    let ((primary, _), may_move) = cx
-        .memory
-        .backups
-        .known(shard, |known| (known.repository.occasion.primary.clone(), known.server.may_move));
-    let key = |pod: &str| ObjectKey::new("Pod", shard.namespace_str(), pod);
-    for pod in &state.pods {
-        let must_stay = source.is_some_and(|source| pod.name == *source || pod.name == primary);
-        if let Some(seen) = cx.objects.get(&key(&pod.name)) {
-            annotate(cx, &key(&pod.name), seen, must_stay).await;
-        }
-    }
-    if (source.is_some() || !may_move)
-        && let Some(pods) = server::pods(shard, cx).await
-    {
-        let mut may_move = source.is_none();
-        for pod in pods {
-            may_move &=
-                annotate(cx, &key(&pod.name_any()), Observed::project(&json!(pod)), source.is_some()).await;
-        }
-        cx.memory.backups.known(shard, |known| known.server.may_move = may_move);
-    }
-}
-
-/// Tells autoscalers if a pod must stay. Returns false if that has failed.
-async fn annotate(cx: &Context, key: &ObjectKey, pod: Observed, must_stay: bool) -> bool {
-    let Some(patch) = pod.instance.and_then(|pod| pod.autoscalers.patch(must_stay)) else { return true };
-    let result = cx.applier.annotate_pod(key, patch).await;
-    result.inspect_err(|error| tracing::warn!(pod = %key.name, "{}", api_error::chain(error))).is_ok()
 }
 
 /// Starts a step for a MultigresBackup, unless the owner of the prefix must be checked first.
@@ -195,6 +163,12 @@ async fn maintain(shard: &MultiShard, cx: &Context, state: &ShardState, activity
         && schedules::request_for(shard, cx, type_, &found).await
     {
         cx.memory.backups.known(shard, |known| known.repository.requested = Some(state.now));
+        if is_new_volume
+            && shard.spec.pods.replaced_backup_claims == 0
+            && found.survey.fault == Some(Fault::Missing)
+        {
+            lost_volume::announce_deletion(shard, cx).await;
+        }
     }
     if may_expire
         && !is_moving(shard)

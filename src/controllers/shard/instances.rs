@@ -9,6 +9,7 @@ pub mod long_steps;
 pub mod nodes;
 pub mod primary;
 pub mod readiness;
+pub mod room;
 
 mod failover;
 mod task;
@@ -26,6 +27,9 @@ pub struct Memory {
     had_data: bool,
     primary: primary::Primary,
     commits: Option<commits::Watched>,
+    /// The moment at which a hung primary was last replaced.
+    last_hang: Option<Moment>,
+    room: Option<room::Reading>,
     /// The last term whose failover was announced.
     announced_term: Option<i64>,
     /// The volumes of the instances that have joined, by the uid of the pod.

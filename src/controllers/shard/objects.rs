@@ -48,7 +48,9 @@ pub async fn apply(
     reload::hold_unproven(shard, cx, &seen.state, seen.configuration.as_ref(), &mut wanted.manifests).await;
     // Fake nodes run no script.
     if !cx.topology.is_absent() {
-        first_copy::name_retained(shard, &volumes::retained(shard, cx, pass.built), &mut wanted.manifests);
+        let retained = volumes::retained(shard, cx, pass.built);
+        let has_data = volumes::has_retained_data(shard, cx, &retained);
+        first_copy::name_retained(shard, &retained, has_data, &mut wanted.manifests);
         if let Some(pod) = cx.memory.with(shard, |known| known.planner.replaceable().map(str::to_owned)) {
             first_copy::name_replaceable(shard, &pod, &mut wanted.manifests);
         }

@@ -16,7 +16,7 @@ use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 use self::instances::Instances;
 use super::inspection::slots::{self, Slots};
 use super::instances::nodes::Nodes;
-use super::instances::{Task, commits, long_steps};
+use super::instances::{Task, commits, long_steps, room};
 use super::logins::superuser::{self, Review};
 use super::volumes::{growth, space};
 use super::{Context, backups, import};
@@ -90,6 +90,8 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         rewinding: if let Some(Task::Repair(pod)) = task { Some(pod) } else { None },
         foreign: backups::stranger(shard, cx).map(|trouble| (trouble.reason, trouble.message)),
         backups: backups::observe(shard, cx, &roles),
+        claims: volumes::data_claims(shard, cx),
+        recorded_data: shard.status.as_ref().map_or_default(|status| status.known_data.clone()),
         roles,
         ..ShardState::default()
     };
@@ -106,6 +108,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     state.unread_logs = long_steps::unread_logs(shard, cx, &state);
     state.are_slots_unknown = shard.spec.has_slot_failover() && slots.is_none();
     state.missing_slots = slots.as_ref().map_or_default(|slots| slots.missing.clone());
+    state.lacks_room = Box::pin(room::lacking(shard, cx, manifests, &state)).await;
     let nodes = Nodes::of(shard, cx, &state, &labeled).await;
     nodes.add_to(&mut state);
     Seen {

@@ -23,6 +23,7 @@ use multigres_planner::Reason;
 use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 
 use super::Context;
+use super::backups::kept;
 use crate::build::Manifest;
 use crate::build::job::REQUEST;
 use crate::build::repository::Repository;
@@ -304,7 +305,13 @@ fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Reposi
         return bucket.or(claim);
     }
     if let Some(live) = source_shard(shard, cx, from) {
-        return repository_of(&live);
+        let time = from.target.as_ref().and_then(|target| target.time.as_ref());
+        return match (repository_of(&live)?, time.and_then(|time| kept::claim_with(&live, time.0))) {
+            (Repository::Volume { key, .. }, Some(claim)) => {
+                Some(Repository::Volume { claim: claim.to_owned(), path: None, beside: None, key })
+            }
+            (present, _) => Some(present),
+        };
     }
     // After a move to another volume, only the user knows which one is current.
     let claim = names.backup();

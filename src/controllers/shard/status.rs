@@ -41,6 +41,7 @@ pub fn report(
         lost_volumes,
         first_standbys,
         rehearsals,
+        known_data,
     }: Done,
     readings: Readings,
 ) -> (Option<MultiShardStatus>, Report) {
@@ -135,6 +136,7 @@ pub fn report(
         switchover: answered(shard, decision.switchover).or(before.switchover),
         configuration: inspected.reload.confirmed,
         volumes,
+        known_data,
         grown_volumes: growth.reached,
         first_standbys,
         rehearsals,
@@ -145,7 +147,7 @@ pub fn report(
     (Some(found), report)
 }
 
-/// What `Ready` waits for until a new shard has a backup from after its first election, and clients are let in.
+/// The requirement of `Ready` until a new shard has a backup from after its first election, and clients are let in.
 fn first_backup(backups: &BackupReport, is_closed: bool) -> Option<Requirement> {
     let problem = &backups.condition.message;
     let message = match (is_closed, backups.has_election) {

@@ -1,6 +1,8 @@
 //! The work on the database that follows the action of each pass, in its order. It disrupts no instance.
 
-use multigres_crds::v1alpha1::{FirstStandbys, ImportStatus, MultiShard, RehearsalStatus, Truth};
+use std::collections::BTreeMap;
+
+use multigres_crds::v1alpha1::{FirstStandbys, ImportStatus, KnownData, MultiShard, RehearsalStatus, Truth};
 use multigres_planner::shard::{Decision, ShardState};
 
 use super::backups::{self, BackupReport};
@@ -34,6 +36,7 @@ pub struct Done {
     pub lost_volumes: Option<Trouble>,
     pub first_standbys: Option<FirstStandbys>,
     pub rehearsals: Vec<RehearsalStatus>,
+    pub known_data: BTreeMap<String, KnownData>,
 }
 
 /// The upkeep of volumes, connections, registrations, extensions, logins, backups and rehearsals.
@@ -68,6 +71,10 @@ pub async fn of_database(
     let lost_volumes = lost_volumes::together(nodes.troubles(shard, state).into_iter().chain(of_backups));
     let first_standbys = Box::pin(first_standbys::advance(shard, cx, pass, seen)).await;
     let rehearsals = Box::pin(rehearsal::advance(shard, cx)).await;
+    let known_data = cx.memory.with(shard, |known| known.planner.known_data(state));
+    if !state.is_paused {
+        pass.result.troubles.extend(volumes::label_used(shard, cx, &known_data).await.err());
+    }
     Done {
         restore,
         import,
@@ -80,6 +87,7 @@ pub async fn of_database(
         lost_volumes,
         first_standbys,
         rehearsals,
+        known_data,
     }
 }
 

@@ -7,7 +7,7 @@
 #
 # $PEERS are the hosts of the voters, and $IS_NEW_COPY is a query for their $DATABASE. $TO_CATCH_UP has the fields that allow a
 # replay, unless the shard has them. $REQUEST is the digest of `restoreFrom`. `copy_data.sh` explains $RETAINED and $OTHERS_SERVE.
-# $REACHED has words POD=BYTES: the WAL that the operator has seen these standbys replay.
+# $REACHED has words POD=BYTES: the WAL that the operator has seen these standbys replay. For a new claim, that is more than any has.
 set -eu
 . "${0%/*}/lib.sh"
 . "${0%/*}/stored.sh"

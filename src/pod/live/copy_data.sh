@@ -1,7 +1,8 @@
 # shellcheck shell=sh
 # Gives an instance without data the newest backup, and leaves the directory as a pooler of Multigres v0.1.0 would.
 # $ADVICE says what to do without a backup. It is empty for a new shard, whose poolers then create the first one.
-# $RETAINED lists the pods of a new shard whose volumes are older than the shard. $HAD_BACKUP is set after its first backup.
+# $RETAINED lists the pods of a new shard whose volumes are older than the shard, and $HAD_DATA is set if one of them has served.
+# $HAD_BACKUP is set after the first backup of the shard.
 # $REPLACEABLE is the pod whose data the shard can do without.
 set -eu
 export PGDATA=/data/pg_data
@@ -35,7 +36,7 @@ awaited_backup() {
 
 # True if the pooler may create an empty database.
 may_begin() {
-    ! is_unfinished && [ -z "${HAD_BACKUP:-}" ] || return 1
+    ! is_unfinished && [ -z "${HAD_BACKUP:-}${HAD_DATA:-}" ] || return 1
     # The status counts the data of a failed first backup as the shard's.
     [ ! -e "$OF_NEW_SHARD" ] || return 0
     [ -z "$ADVICE" ] || return 1

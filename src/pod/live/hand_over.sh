@@ -48,7 +48,7 @@ has_archived() {
 }
 
 answer() {
-    list "owner/$stranger"
+    list_used "owner/$stranger"
     case $said in *"$1-$own-"*) ;; *) enter "$stranger" "$1-$own-" ;; esac
 }
 

@@ -67,10 +67,15 @@ hangs() {
     [ $((now - ${silent_since:=$now})) -ge "$HANG" ]
 }
 
-# True if a member of the cohort has had neither a server nor a rewind for a while. A pooler that makes a first backup, or
+# True if the instance has voted, has followed a primary, or is a single one.
+has_served() {
+    [ -e "$PROMISE" ] || [ -s "$SINGLE" ] || grep -qs "^primary_conninfo = '[^']" "$PGDATA/postgresql.auto.conf"
+}
+
+# True if such an instance has had neither a server nor a rewind for a while. A pooler that makes a first backup, or
 # restores one, stops its server for longer.
 is_forgotten() {
-    if [ "$answer" != 2 ] || [ ! -s "$LAST_START" ] || [ ! -e "$PROMISE" ] || has_process postgres || ! flock -n 7; then
+    if [ "$answer" != 2 ] || [ ! -s "$LAST_START" ] || ! has_served || has_process postgres || ! flock -n 7; then
         idle_since=
         return 1
     fi
@@ -122,7 +127,8 @@ stop() {
     wait "$pgctld"
 }
 
-true >"$LAST_START"
+# A pooler that has asked for a start while the server of the former container hung waits for that one.
+true >>"$LAST_START"
 copy_log
 # As a container's first process, pgctld would reap its own children too early, and take a good `pg_rewind` or `pg_ctl` for a
 # failed one. So this shell stays, and reaps orphans while it waits.

@@ -26,10 +26,21 @@ list() {
     said=$(printf '%s\n' "$said" | sed '/^P[0-9]*  *WARN: /d') || fail 'sed has failed'
 }
 
+# Like `list`, but only the names below which a file exists. A bucket with versions may still list those whose files are deleted.
+list_used() {
+    list --recurse --output=json "$1"
+    said=$(
+        IFS='}'
+        for file in $said; do
+            case $file in *'"type":"file"'*) file=${file#*\"} && printf '%s\n' "${file%%[\"/]*}" ;; esac
+        done
+    )
+}
+
 # Sets $own to the most complete mark of the owner, $former to that of the former one, and $stranger to that of another. The
 # last part of a mark may be unknown.
 look() {
-    list owner
+    list_used owner
     own='' stranger='' former=''
     marks=$(printf '%s\n' "$said" | LC_ALL=C sed -E 's/[^A-Za-z0-9._-]/?/g; s/^(.{200}).*/\1/') || fail 'sed has failed'
     for mark in $marks; do
@@ -47,7 +58,7 @@ look() {
 
 # Sets $takeover to `pending` or `done`, if the mark $1 takes the prefix from the mark $2, or else from the owner.
 find_takeover() {
-    list "owner/$1"
+    list_used "owner/$1"
     takeover=
     for name in $said; do
         for from in "${2:-$OWNER}" "${2:-${OWNER%_*}_}"; do

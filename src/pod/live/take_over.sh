@@ -21,7 +21,7 @@ await_release() {
         newest=$(newest_archived) || fail 'the archive cannot be listed. Make the bucket readable'
         [ -n "$newest" ] || return 0
         find_time "archive/multigres$newest"
-        list "owner/$OWNER"
+        list_used "owner/$OWNER"
         case $said in *"${entry##*/}"*) ;; *) fail "$former has taken its prefix back" ;; esac
         case $said in
         *"closed-$former-"*) return 0 ;;
@@ -34,7 +34,7 @@ await_release() {
 }
 
 is_released() {
-    list "owner/$OWNER"
+    list_used "owner/$OWNER"
     case $said in *"closed-$FORMER_OWNER-"*) ;; *) false ;; esac
 }
 

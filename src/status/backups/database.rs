@@ -25,6 +25,7 @@ pub fn over_all<'a>(shards: impl IntoIterator<Item = Option<&'a BackupStatus>>) 
         earliest_recoverable: recoverable.and_then(|times| times.into_iter().max().cloned()),
         recoverable: ranges,
         next_scheduled: shards.iter().filter_map(|shard| shard.next_scheduled.clone()).min(),
+        kept_volumes: shards.iter().flat_map(|shard| shard.kept_volumes.clone()).take(MAX_LISTED).collect(),
         // A failed drill comes first, then a shard without any, then the oldest drill.
         last_drill: drills
             .min_by_key(|drill| {

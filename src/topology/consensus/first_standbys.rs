@@ -3,7 +3,7 @@
 //! The rule of a single instance allows no election. It is replaced only once commits wait for a standby, and its replacement is
 //! such a commit. So a standby that knows the new rule has every commit that did not wait.
 
-use multigres_crds::v1alpha1::{DurabilityPolicy, MultiShardSpec};
+use multigres_crds::v1alpha1::{DurabilityPolicy, FirstStandbysStep as Step, MultiShardSpec};
 use multigres_planner::roles::PoolerId;
 use postgres_protocol::escape::escape_literal;
 
@@ -29,16 +29,23 @@ const HAS_RELOADED: &str = "exists (select from pg_catalog.pg_stat_activity wher
                             and wait_event in ('CheckpointerMain', 'CheckpointWriteDelay'))";
 
 impl Access {
-    /// Takes the next step towards a cohort of so many `voters`. Returns true once the shard can fail over. Each step may
-    /// be repeated.
-    pub async fn enlist_standbys(&self, shard: &MultiShardSpec, voters: usize) -> Result<bool, Error> {
+    /// Takes the next step towards a cohort of so many `voters`. Returns the step that follows the recorded one. Each
+    /// step may be repeated.
+    pub async fn enlist_standbys(
+        &self,
+        shard: &MultiShardSpec,
+        voters: usize,
+        step: Step,
+    ) -> Result<Step, Error> {
         let poolers = observe_poolers(self, shard).await?;
         let has_voters = newest_rule(&poolers).is_some_and(|rule| rule.cohort_members.len() > 1);
         // Without a primary, the election must not wait for this.
-        let Some(primary) = leader(&poolers).filter(|it| it.is_promoted()) else { return Ok(has_voters) };
+        let Some(primary) = leader(&poolers).filter(|it| it.is_promoted()) else {
+            return Ok(if has_voters { Step::Done } else { step });
+        };
         let CohortLeader { pooler, rule } = leader_of(&poolers)?;
         if has_voters {
-            return sql::execute(pooler, membership(rule), BOUND).await.map(|_| true);
+            return sql::execute(pooler, membership(rule), BOUND).await.map(|_| Step::Done);
         }
         let is_standby = |it: &&ObservedPooler| {
             it.record().id != pooler.id && !it.record().is_reader() && it.rule().is_some()
@@ -53,17 +60,20 @@ impl Access {
             for standby in untold {
                 CohortLeader { pooler, rule: &next }.lead(standby.record()).await?;
             }
-            return Ok(false);
+            return Ok(step);
         }
         // Commits are about to wait for these standbys.
         if following.len() + 1 < voters || following.iter().any(|it| it.is_behind(primary)) {
-            return Ok(false);
+            return Ok(step);
         }
         let ask = async |query: String| {
             Ok::<_, Error>(sql::execute(pooler, query, BOUND).await?.as_deref() == Some("t"))
         };
         if !ask(KNOWS_OF_STANDBYS.to_owned()).await? {
-            return Ok(false);
+            return Ok(step);
+        }
+        if step < Step::Enlisting {
+            return Ok(Step::Enlisting);
         }
         let members = following.iter().map(|it| it.id()).chain([primary.id()]);
         let next = ShardRule { cohort_members: members.collect(), ..rule.clone() };
@@ -73,7 +83,7 @@ impl Access {
         } else {
             require_standbys(CohortLeader { pooler, rule: &next }, POLICY).await?;
         }
-        Ok(false)
+        Ok(step)
     }
 }
 

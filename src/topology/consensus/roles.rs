@@ -60,10 +60,13 @@ pub fn roles(
         None if !unseen.is_empty() || poolers.iter().any(ObservedPooler::serves_writes) => Truth::Unknown,
         None => Truth::False,
     };
+    // A standby that has missed an election may stand beyond the end of the new primary's WAL.
+    let follows = |it: &&ObservedPooler| it.streams() && leader.is_none_or(|leader| !it.is_astray(leader));
     Roles {
         primary: leader.map(|leader| leader.record.pod().to_owned()),
         term: leader.and_then(ObservedPooler::term),
-        written: leader.and_then(ObservedPooler::position).map(|position| position.lsn),
+        written: leader.and_then(ObservedPooler::written),
+        received: poolers.iter().filter(follows).filter_map(ObservedPooler::received).max(),
         subterm: leader.and_then(|leader| leader.rule()?.rule_number).map_or(0, |rule| rule.leader_subterm),
         lost_primary: lost_primary(poolers),
         vacancy: vacancy(poolers, durability),

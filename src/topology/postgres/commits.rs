@@ -12,6 +12,12 @@ const PATIENCE: Duration = Duration::from_hours(24);
 /// Time after which a test asks again for a connection.
 const RETRY: Duration = Duration::from_secs(2);
 
+/// Writes WAL, because a commit waits for nothing otherwise. A large object needs no table, and no subscriber sees it. While a client
+/// holds the lock on those, a restore point serves instead, which needs no lock, but is logged.
+const WRITE: &str = "do $$ begin perform pg_catalog.lo_unlink(pg_catalog.lo_create(0)); \
+    exception when lock_not_available then \
+    perform pg_catalog.pg_current_xact_id(), pg_catalog.pg_create_restore_point('test commit'); end $$";
+
 /// The copies for which a commit waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Commit {
@@ -26,11 +32,7 @@ impl Access {
     pub(super) async fn test_commit(&self, primary: &PoolerId, commit: Commit) -> Result<(), Option<String>> {
         let pooler = self.pooler(primary).await.map_err(|_| None)?;
         let level = if commit == Commit::Local { "local" } else { "on" };
-        // A transaction without WAL of its own would wait for nothing. A large object needs no table, and no subscriber sees it.
-        let query = format!(
-            "select pg_catalog.set_config('synchronous_commit', '{level}', true), \
-             pg_catalog.lo_unlink(pg_catalog.lo_create(0))"
-        );
+        let query = format!("set local synchronous_commit = {level}; set local lock_timeout = '1s'; {WRITE}");
         let commits = async {
             loop {
                 match sql::as_pooler(&pooler, &query, PATIENCE).await {

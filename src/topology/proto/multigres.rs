@@ -195,6 +195,9 @@ pub struct Status {
     pub postgres_running: bool,
     #[prost(enumeration = "PostgresStatus", tag = "7")]
     pub postgres_status: i32,
+    /// The end of a primary's WAL. Empty if it cannot be read now, whereas the position of the consensus is then an earlier one.
+    #[prost(string, tag = "8")]
+    pub wal_position: ::prost::alloc::string::String,
     /// The long-running action in progress.
     #[prost(enumeration = "PostgresAction", tag = "11")]
     pub postgres_action: i32,
@@ -207,6 +210,9 @@ pub struct StandbyReplicationStatus {
     /// Position up to which PostgreSQL has replayed WAL.
     #[prost(string, tag = "1")]
     pub last_replay_lsn: ::prost::alloc::string::String,
+    /// Position up to which it has received WAL.
+    #[prost(string, tag = "2")]
+    pub last_receive_lsn: ::prost::alloc::string::String,
     /// True if the replay is paused, by a superuser or because a limit is lower than that of the primary.
     #[prost(bool, tag = "3")]
     pub is_wal_replay_paused: bool,

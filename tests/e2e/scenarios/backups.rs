@@ -102,11 +102,14 @@ pub async fn a_failover_does_not_wait_for_a_backup(bench: &mut Bench) -> anyhow:
     let (cluster, node) = bench.cluster().await?;
     let former = primary(cluster).await?;
     let name = "beside-a-failover";
-    let (held, running) = throttled(cluster, node, name, 0).await?;
     let spared = |seen: &Seen| -> Vec<String> {
         let is_spared = |pod: &&Pod| pod.annotations().contains_key("karpenter.sh/do-not-disrupt");
         seen.pods.iter().filter(is_spared).map(ResourceExt::name_any).collect()
     };
+    cluster
+        .until("one pod keeps the node of the local backup volume", |seen| spared(seen).len() == 1)
+        .await?;
+    let (held, running) = throttled(cluster, node, name, 0).await?;
     let needed = [&former].into_iter().chain(&running.pooler);
     cluster
         .until("autoscalers spare its pods", |seen| needed.clone().all(|pod| spared(seen).contains(pod)))
@@ -121,7 +124,7 @@ pub async fn a_failover_does_not_wait_for_a_backup(bench: &mut Bench) -> anyhow:
     let backups = stored(cluster, &part.job_id).await?;
     ensure!(backups.len() == usize::from(is_complete), "{backups:?} for {part:?}");
     cluster.report.note(&format!("the record: {}", if is_complete { "Complete" } else { "Failed" }));
-    cluster.until("autoscalers may evict all pods again", |seen| spared(seen).is_empty()).await?;
+    cluster.until("autoscalers may evict the other pods again", |seen| spared(seen).len() == 1).await?;
     episode.end(cluster).await
 }
 

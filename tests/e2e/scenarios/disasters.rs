@@ -83,7 +83,7 @@ pub async fn write(cluster: &Cluster) -> anyhow::Result<()> {
     backed_up(cluster).await.map(drop)
 }
 
-async fn has_come_back(cluster: &Cluster, rows: usize) -> anyhow::Result<()> {
+pub async fn has_come_back(cluster: &Cluster, rows: usize) -> anyhow::Result<()> {
     let (found, status) = (read(cluster, ROWS).await?, cluster.see().await?.shard_status());
     ensure!(has_words(&found, &[rows]), "not {rows} rows: {found}");
     let said = condition(&status.conditions, RECOVERED).context("the shard lacks the condition Recovered")?;
@@ -93,10 +93,14 @@ async fn has_come_back(cluster: &Cluster, rows: usize) -> anyhow::Result<()> {
 }
 
 async fn lose(bench: &Bench, cluster: Cluster) -> anyhow::Result<()> {
-    cluster.kubectl(&["delete", "namespace", NAMESPACE, "--wait=false"]).await?;
-    cluster.kubectl(&["delete", "pods", "--all", "--now", "--wait=false"]).await?;
     drop(cluster);
-    delete_namespace(&bench.node, NAMESPACE).await?;
+    lose_namespace(&bench.node).await
+}
+
+pub async fn lose_namespace(node: &Node) -> anyhow::Result<()> {
+    node.kubectl().must(["delete", "namespace", NAMESPACE, "--wait=false"]).await?;
+    node.kubectl().must(["-n", NAMESPACE, "delete", "pods", "--all", "--now", "--wait=false"]).await?;
+    delete_namespace(node, NAMESPACE).await?;
     // The controller of StatefulSets would create claims in the next namespace of this name, from its cache.
     tokio::time::sleep(Duration::from_secs(8)).await;
     Ok(())

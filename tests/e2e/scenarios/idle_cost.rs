@@ -31,7 +31,7 @@ pub async fn idle_clusters_are_compared(bench: &mut Bench) -> anyhow::Result<()>
         let manifest = short_form()?;
         let namespace = manifest.namespace;
         create_namespace(&bench.node, namespace).await?;
-        let cluster = Cluster::applied_directly(&bench.node, &bench.report, manifest).await?;
+        let cluster = Cluster::applied(&bench.node, &bench.report, manifest).await?;
         cluster.journal.retire();
         for (name, figure) in steps(&cluster).await?.into_iter().chain(millicores(&cluster).await?) {
             figures.entry(name).or_default().push(figure);

@@ -18,6 +18,7 @@ mod etcd;
 pub mod external;
 pub mod failover;
 mod failures;
+mod false_alarms;
 mod forced;
 mod full_node;
 mod further_databases;
@@ -152,6 +153,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(failover::a_deleted_primary_is_replaced, "The primary's pod is deleted"),
     scenario!(failover::a_killed_primary_recovers, "The primary's PostgreSQL is killed"),
     scenario!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
+    scenario!(false_alarms::a_primary_behind_locks_stays, "A superuser holds locks for long"),
+    scenario!(false_alarms::a_stall_of_all_volumes_needs_no_new_pod, "All instances stall together"),
     scenario!(hang::a_primary_that_cannot_commit_is_replaced, "The primary's WAL hangs"),
     scenario!(health::alerts_fire_and_clear, "Lag, used connections and old ids"),
     scenario!(health::a_slow_primary_stays, "Ten minutes of load on busy cores"),
@@ -331,6 +334,10 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(comebacks::the_volume_of_a_recovery_grows, "A recovery fills its volume"),
     scenario!(comebacks::another_restore_gets_no_earlier_result, "A restore is repeated under one name"),
     scenario!(takeover::a_takeover_loses_no_write, "A bucket is taken over under writes"),
+    scenario!(
+        takeover::a_locked_bucket_is_taken_over,
+        "A bucket with object lock is taken over, and recovered"
+    ),
     scenario!(takeover::an_unfinished_takeover_is_taken_back, "A takeover is taken back"),
     scenario!(copies::a_slow_restore_shows_its_progress, "The Job of a restore is slow"),
     scenario!(copies::copies_are_compared, "The speed of copies, and that of plain pgBackRest"),
@@ -452,6 +459,13 @@ pub const SCENARIOS: &[Scenario] = &[
         .on(nodes::network_volumes),
     scenario!(nodes::the_node_of_the_backups_is_lost, "The node with the backup volume never returns")
         .on(nodes::local_volumes),
+    scenario!(nodes::a_stopped_machine_has_lost_nothing, "A node is tainted, deleted, and back")
+        .on(nodes::local_volumes),
+    scenario!(nodes::a_node_that_stays_away_is_replaced, "A node returns after its volumes were replaced")
+        .on(nodes::local_volumes),
+    scenario!(nodes::claims_go_with_their_node, "A storage driver deletes the claims of a node")
+        .on(nodes::local_volumes),
+    scenario!(nodes::one_instance_waits_for_room, "One instance grows at a quota").on(nodes::network_volumes),
     scenario!(nodes::a_lost_node_waits_for_the_plugin, "A node is lost without replaceLostInstances")
         .on(nodes::local_volumes),
     soak!(nodes::local_volumes_outlive_all_nodes, "Nodes with local volumes come and go")

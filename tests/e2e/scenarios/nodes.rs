@@ -23,8 +23,10 @@ pub use layouts::{local_volumes, network_volumes, short_form, workers};
 pub use pause::the_pause_is_measured;
 pub use quick_start::the_quick_start_survives_each_node;
 pub use turnover::{
-    a_database_grows_with_its_team, a_lost_node_waits_for_the_plugin, drained_instances_spread_again,
-    local_volumes_outlive_all_nodes, network_volumes_outlive_all_nodes, the_node_of_the_backups_is_lost,
+    a_database_grows_with_its_team, a_lost_node_waits_for_the_plugin, a_node_that_stays_away_is_replaced,
+    a_stopped_machine_has_lost_nothing, claims_go_with_their_node, drained_instances_spread_again,
+    local_volumes_outlive_all_nodes, network_volumes_outlive_all_nodes, one_instance_waits_for_room,
+    the_node_of_the_backups_is_lost,
 };
 pub use warned::{
     a_cell_with_most_voters_stops_writes, instances_on_one_node_depend_on_it,

@@ -23,13 +23,13 @@ pub async fn the_archive_outlasts_changes_of_its_server(bench: &mut Bench) -> an
     const TYPO: &str = "multiPooler: \"localhost/multigres/multigres:v0.1.O\"";
     let mut cluster = served(bench, "server-rollout").await?;
     let (held, _) = throttled(&cluster, &bench.node, "beside-a-drain", 0).await?;
-    let evicted = until_spared(&cluster, true).await?.name_any();
+    let evicted = until_spared(&cluster).await?.name_any();
     cluster.api::<Pod>().evict(&evicted, &EvictParams::default()).await?;
     cluster.kubectl(&["wait", "--for=delete", "pod", &evicted, "--timeout=1m"]).await?;
     drop(held);
     completed(&cluster, "beside-a-drain").await?;
     cluster.until("the status lists that backup", |seen| seen.backups().full.len() == 2).await?;
-    let running = until_spared(&cluster, false).await?;
+    let running = until_spared(&cluster).await?;
 
     let before = backed_up(&cluster).await?;
     let episode = Episode::begin(&cluster, "a mistyped image, and then another pgBackRest");
@@ -72,12 +72,12 @@ async fn served(bench: &mut Bench, name: &'static str) -> anyhow::Result<Cluster
     alone(bench, manifest).await
 }
 
-/// Waits until autoscalers spare the server, or no longer do.
-async fn until_spared(cluster: &Cluster, is_spared: bool) -> anyhow::Result<Pod> {
+/// Waits until autoscalers spare the server, whose volume is a local one.
+async fn until_spared(cluster: &Cluster) -> anyhow::Result<Pod> {
     patiently(|| async {
         let pod = server(cluster).await?;
         let annotations = pod.annotations();
-        ensure!(annotations.contains_key("karpenter.sh/do-not-disrupt") == is_spared, "{annotations:?}");
+        ensure!(annotations.contains_key("karpenter.sh/do-not-disrupt"), "{annotations:?}");
         Ok(pod)
     })
     .await

@@ -6,11 +6,15 @@ use anyhow::{Context, ensure};
 use multigres_crds::v1alpha1::Truth;
 use tokio::time::sleep;
 
-use super::disasters::{KEY, NAMESPACE, in_bucket, manifest, prepare, until_said, with_bucket, write};
+use super::disasters::{
+    KEY, NAMESPACE, has_come_back, in_bucket, lose_namespace, manifest, prepare, until_said, with_bucket,
+    write,
+};
 use super::failover::primary;
 use super::restore::{has_words, read};
 use super::snapshots::{remove, waits};
 use crate::bench::Bench;
+use crate::buckets::lock_bucket;
 use crate::cluster::{Cluster, Manifest, PATIENCE, Seen, patiently};
 
 /// The namespace of the former owner.
@@ -31,9 +35,28 @@ fn refuses(seen: &Seen) -> bool {
             .is_some_and(|(_, reason, said)| reason == "ForeignBackups" && said.contains("refuses clients"))
 }
 
-/// The first attempt names an empty prefix. After the takeover, the former owner fails over.
 pub async fn a_takeover_loses_no_write(bench: &mut Bench) -> anyhow::Result<()> {
     with_bucket(bench).await?;
+    takes_over(bench).await?;
+    bench.discard_cluster().await
+}
+
+/// MinIO keeps listing a mark that was deleted. The new owner then loses its namespace, and comes back without a takeover.
+pub async fn a_locked_bucket_is_taken_over(bench: &mut Bench) -> anyhow::Result<()> {
+    with_bucket(bench).await?;
+    lock_bucket(&bench.node).await?;
+    takes_over(bench).await?;
+    lose_namespace(&bench.node).await?;
+    prepare(&bench.node, NAMESPACE, KEY).await?;
+    let cluster = Cluster::applied(&bench.node, &bench.report, manifest()).await?;
+    has_come_back(&cluster, 100).await?;
+    write(&cluster).await?;
+    drop(cluster);
+    bench.discard_cluster().await
+}
+
+/// The first attempt names an empty prefix. After the takeover, the former owner fails over.
+async fn takes_over(bench: &Bench) -> anyhow::Result<()> {
     let (node, report) = (&bench.node, &bench.report);
     prepare(node, FORMER, KEY).await?;
     prepare(node, NAMESPACE, KEY).await?;
@@ -102,8 +125,7 @@ pub async fn a_takeover_loses_no_write(bench: &mut Bench) -> anyhow::Result<()> 
         "not {rows} acknowledged rows: {found}"
     );
     report.note(&format!("the new owner has all {rows} acknowledged rows"));
-    drop(former);
-    bench.discard_cluster().await
+    Ok(())
 }
 
 /// A cluster asks for the bucket, and is deleted before it serves. The owner takes the bucket back.

@@ -3,7 +3,6 @@
 use json_patch::jsonptr::PointerBuf;
 use json_patch::{AddOperation, PatchOperation};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use multigres_crds::defaults::ETCD_REPLICAS;
 use multigres_crds::v1alpha1::MultigresCluster;
 
 use super::{Admission, Phase, checked_documents, defaulted, documents, invalid};
@@ -43,12 +42,12 @@ pub fn mutate(request: &Request<'_>, admission: &Admission) -> Verdict {
     let mut defaults = defaulting::cluster(spec, stored);
     // The API server merges a manifest with the stored defaults, so this one is not absent.
     let members = new.object.spec.global_topo_server.managed_spec.as_ref().and_then(|etcd| etcd.replicas);
-    if members == Some(1)
-        && defaulting::outgrows_etcd(spec, stored)
+    if let Some(wanted) =
+        defaulting::changed_members(spec, stored).filter(|wanted| members.is_some_and(|it| it != *wanted))
         && anew::is_unwritten(&new, anew::MEMBERS)
     {
         let path = PointerBuf::parse(format!("/spec{}", anew::MEMBERS)).unwrap_or_default();
-        defaults.patch.0.push(PatchOperation::Add(AddOperation { path, value: ETCD_REPLICAS.into() }));
+        defaults.patch.0.push(PatchOperation::Add(AddOperation { path, value: wanted.into() }));
     }
     if judge::reaches_validation(&new, old.as_ref()) {
         // Only here is it known which fields the update has removed.

@@ -291,7 +291,7 @@ fn unsupported_requests_are_rejected() {
         }
     }
     assert!(handle(Validate, b"{}", &admission()).is_err());
-    let late = timed_out(Validate, &reviews::review(&create)).unwrap();
+    let late = timed_out(&reviews::review(&create)).unwrap();
     assert_eq!(late.review.code(), 504);
 }
 

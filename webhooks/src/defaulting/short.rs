@@ -76,11 +76,17 @@ fn has_only_singles(spec: Json<'_>) -> bool {
     })
 }
 
-/// True if an update brings the first standbys to a cluster whose etcd has the one member that suffices without them.
-pub fn outgrows_etcd(spec: Json<'_>, old: Json<'_>) -> bool {
-    let members =
-        old.at(&["globalTopoServer", "managedSpec", "replicas"]).and_then(|it| it.read::<i32>().ok());
-    members == Some(1) && flag(spec, old) == Some(true) && has_only_singles(old) && !has_only_singles(spec)
+/// The members of an etcd with the default number, if an update brings the first standbys of its cluster, or takes them back.
+/// One suffices without them.
+pub fn changed_members<'a>(spec: Json<'a>, old: Json<'a>) -> Option<i32> {
+    let members = old.at(&["globalTopoServer", "managedSpec", "replicas"])?.read::<i32>().ok()?;
+    let names = |spec| list(spec, &["databases", "templates"]).map(|it| it.field("name"));
+    let wanted = match (members, has_only_singles(old), has_only_singles(spec)) {
+        (1, true, false) => defaults::ETCD_REPLICAS,
+        (defaults::ETCD_REPLICAS, false, true) if names(spec).eq(names(old)) => 1,
+        _ => return None,
+    };
+    (flag(spec, old) == Some(true)).then_some(wanted)
 }
 
 /// The members of etcd, and the claim of each.
@@ -99,7 +105,7 @@ pub fn etcd(spec: Json<'_>, old: Json<'_>) -> (Value, Value) {
         value.filter(|_| flag(spec, old) == Some(true))
     };
     (
-        stored("replicas").filter(|_| !outgrows_etcd(spec, old)).unwrap_or_else(|| members.into()),
+        stored("replicas").filter(|_| changed_members(spec, old).is_none()).unwrap_or_else(|| members.into()),
         stored("dataVolumeClaimTemplate").unwrap_or_else(|| json!(volume)),
     )
 }

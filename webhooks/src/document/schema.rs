@@ -24,6 +24,7 @@ use crate::fast::json::Json;
 use crate::fast::schema_check;
 use crate::fast::schema_node::SchemaNode;
 use crate::lazy::{self, Lazy};
+use crate::report::Cause;
 
 pub use openapi::Strictness;
 pub(crate) use violations::step;
@@ -67,6 +68,11 @@ impl Schema {
     /// Deserializes a value if it is valid.
     pub fn read<'de, T: Deserialize<'de>>(&self, json: Json<'de>, strictness: Strictness) -> Option<T> {
         schema_check::is_sound(&self.node, json, strictness).then(|| json.read().ok())?
+    }
+
+    /// The error for the first list that is too long.
+    pub(crate) fn overlong(&self, json: Json<'_>) -> Option<Cause> {
+        violations::overlong(&self.root, json, &FieldPath::default())
     }
 
     /// Finds all violations of an object. First normalizes the object like the API server.

@@ -291,23 +291,19 @@ fn old_violations_are_kept() {
 /// Lists, maps and strings of any size are checked without delay.
 #[test]
 fn huge_invalid_objects_are_checked_quickly() {
-    let cells: Vec<Value> = (0..100_000).map(|_| json!({"name": 1})).collect();
     let pools: Vec<Value> = (0..20_000).map(|i| json!({"cell": "x".repeat(i % 100)})).collect();
+    let long = edited(sample(), &[edit(SHORT, "/spec/pools", json!(pools))]);
+    let cause = super::decode::<MultigresCluster, _>(&long, None, Strictness::Server, |_, _| ()).unwrap_err();
+    let said = format!("{}: {}", cause.field, cause.message);
+    assert_eq!(said, "spec.databases.templates[0].spec.pools: Too many: 20000: must have at most 20 items");
+
     let requests: serde_json::Map<String, Value> =
         (0..50_000).map(|i| (format!("r{i}"), json!(true))).collect();
-    let text = edited(
-        sample(),
-        &[
-            edit("", "/spec/cells/templates", json!(cells)),
-            edit(SHORT, "/spec/pools", json!(pools)),
-            edit("", "/spec/admin/spec/resources/requests", json!(requests)),
-        ],
-    )
-    .to_string();
-    let document = decode(&text);
-    assert!(document.object.spec.cells.templates.iter().all(|default| default.name == "main"));
+    let document = decode(
+        &edited(sample(), &[edit("", "/spec/admin/spec/resources/requests", json!(requests))]).to_string(),
+    );
     let found = check_schema(&document, Some(&decode(&sample().to_string()))).new.len();
-    assert!(found > 150_000, "{found}");
+    assert!(found >= 50_000, "{found}");
 }
 
 fn any_json() -> impl Strategy<Value = Value> {

@@ -16,7 +16,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::{Reason, and_more, quote};
-use crate::rules::corrections::may_correct_database;
+use crate::rules::corrections::{may_correct_database, stays_single};
 use crate::rules::volumes::manages_databases;
 
 const BACKUP: Path<'static> = Path::new("spec.backup");
@@ -99,7 +99,7 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let (is, was) = (policy(new.durability_policy), policy(before.durability_policy));
         let written = spec.field("durabilityPolicy");
         let gets_standbys = is_single(before) && is == DurabilityPolicy::AtLeast2.as_str();
-        if is != was && old.knows(&written) && !gets_standbys {
+        if is != was && old.knows(&written) && !gets_standbys && !stays_single(cx, &database.template.name) {
             // In the short form, `instances` stands for the policy of a single instance.
             let message = if is_single(new) {
                 "several instances cannot become one; set it back, and restore the database to a new one".to_owned()

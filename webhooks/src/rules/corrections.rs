@@ -1,8 +1,8 @@
 //! Decides if an update may change fields that are immutable once there is data.
 
 use multigres_crds::labels;
-use multigres_crds::resolve::is_single;
-use multigres_crds::v1alpha1::{MultigresClusterStatus, StringMap};
+use multigres_crds::resolve::{is_single, shards};
+use multigres_crds::v1alpha1::{MultiShard, MultigresClusterStatus, StringMap};
 
 use crate::engine::rule::ClusterContext;
 use crate::engine::view::View;
@@ -41,4 +41,21 @@ pub(super) fn cannot_become_single(cx: &ClusterContext<'_>, database: &str) -> b
     let mut before = cx.old.iter().flat_map(|old| &old.databases);
     before.any(|old| old.template.name == database && !is_single(&old.template.spec))
         && !may_correct_database(cx, database)
+        && !stays_single(cx, database)
+}
+
+/// True if an update takes back the standbys of a single instance before they vote, and keeps that instance.
+pub(super) fn stays_single(cx: &ClusterContext<'_>, database: &str) -> bool {
+    let is_single_in = |view: &View<'_>| view.spec().database(database).map(|it| is_single(&it.spec));
+    if is_single_in(&cx.new) != Some(true) || cx.old.as_ref().and_then(is_single_in) != Some(false) {
+        return false;
+    }
+    let (namespace, cluster) = cx.new.identity();
+    let running = cx.lookup.children(namespace, cluster).or_empty().shards;
+    let mut wanted = shards(cx.new.cluster).filter(|shard| shard.spec.database == database).peekable();
+    wanted.peek().is_some()
+        && wanted.all(|shard| {
+            let running = running.iter().find(|running| running.metadata.name == shard.metadata.name);
+            running.and_then(MultiShard::only_voter).is_some_and(|pool| Some(pool) == shard.only_voter())
+        })
 }

@@ -31,6 +31,9 @@ fn majority_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_managed = |view: &View<'_>| section_is_managed(view.spec(), ChildKind::MultiShard);
     let Some(old) = cx.old.as_ref().filter(|old| is_managed(old) && is_managed(&cx.new)) else { return };
     cx.new.each_kept_database(old, |template, database, before| {
+        if super::corrections::stays_single(cx, &database.template.name) {
+            return;
+        }
         let policy = before.template.spec.durability_policy.unwrap_or_default();
         for group in &database.groups {
             let Some(before) = before.group(group.name) else { continue };

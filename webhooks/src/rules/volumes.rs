@@ -36,9 +36,11 @@ const BACKUP_CLAIM: &str = "filesystem.volumeClaimTemplate";
 const CLAIM: &str = "dataVolumeClaimTemplate";
 const STORAGE: &str = "resources.requests.storage";
 const LIMIT: &str = "growUpTo";
+/// Bytes of the largest volume.
+const LARGEST: i64 = 100 << 50;
 
 rule!(
-    /// Every volume has a size above zero, and in a child an access mode. Its `growUpTo` is no smaller, and etcd has none.
+    /// Every volume has a size above zero and up to 100Pi, and in a child an access mode. Its `growUpTo` is no smaller, and etcd has none.
     C13 = { claim: check_claim, backup: backup_claim }, cluster: claims_of_cluster, child: claims_of_child
 );
 
@@ -103,6 +105,9 @@ fn check_storage(path: &Path<'_>, size: &Quantity, report: &mut Reporter<'_>) {
         }
         None => "is not a quantity; use for example \"100Gi\"",
         Some(bytes) if bytes.0 <= 0 => "is not a volume size; use more than 0",
+        Some(_) if size.bytes().is_none_or(|bytes| bytes > LARGEST) => {
+            "is larger than any volume; use at most 100Pi"
+        }
         Some(_) => return,
     };
     report.error(path, Reason::Invalid, &size.0, format!("{} {problem}", quote(&size.0)));

@@ -245,15 +245,20 @@ fn outline<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Option<T> {
     serde_json::from_slice(body).ok().map(|outline: Outline<T>| outline.request)
 }
 
+/// The uid and the subject of a review, which are read without its objects.
+pub fn identify(body: &[u8]) -> Option<(String, Subject)> {
+    let Uid { uid } = outline(body)?;
+    let kind = outline(body).map_or_default(|OfKind { kind }| kind.kind);
+    Some((uid, Subject { kind, name: outline(body).map_or_default(|Named { name }| name) }))
+}
+
 /// Reads a body that is not valid JSON as a whole, for example because of a number that cannot be represented.
 fn unparsed(body: &[u8], error: &impl Display) -> Undecodable {
-    let Some(Uid { uid }) = outline(body) else { return not_a_review(error) };
-    let kind = outline(body).map_or_default(|OfKind { kind }| kind.kind);
-    let name = outline(body).map_or_default(|Named { name }| name);
-    // This error contains the position.
-    match serde_json::from_slice::<Value>(body) {
-        Err(error) => malformed(&uid, Subject { kind, name }, String::new(), &error),
-        Ok(_) => malformed(&uid, Subject { kind, name }, String::new(), error),
+    let Some((uid, subject)) = identify(body) else { return not_a_review(error) };
+    // This error contains the position, but the values of a large body would take much memory.
+    match (body.len() < 1 << 18).then(|| serde_json::from_slice::<Value>(body)) {
+        Some(Err(error)) => malformed(&uid, subject, String::new(), &error),
+        _ => malformed(&uid, subject, String::new(), error),
     }
 }
 

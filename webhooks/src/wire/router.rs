@@ -1,10 +1,11 @@
 //! The HTTP handlers of admission.
 //!
 //! Small reviews are decided on the thread that received them, because handing them over would take longer. Large
-//! reviews are decided on separate threads, so that they do not delay others and can time out. As many run in
-//! parallel as there are cores; more would need more memory without being faster. A panic affects only one request.
+//! reviews are decided on separate threads, so that they do not delay others and can time out. A panic affects only one
+//! request.
 //!
-//! Large bodies are read as they arrive, and wait in memory. If their senders had to wait, they would resume late.
+//! Two budgets bound the memory, whatever the number of cores. Large bodies are read as they arrive, because their senders
+//! would resume late, and are refused if too many bytes wait already. Of those that wait, only a part is decided at once.
 //!
 //! There are no tower layers, because each of them would be copied for every request, and its future moved.
 
@@ -17,14 +18,15 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
-use axum::body::Bytes;
+use axum::body::{Bytes, HttpBody};
 use axum::extract::{DefaultBodyLimit, FromRequest, Request, State};
+use axum::http::header::RETRY_AFTER;
 use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
-use futures::FutureExt;
-use tokio::sync::Semaphore;
+use futures::{FutureExt, StreamExt};
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::timeout;
 
@@ -42,6 +44,11 @@ pub const DECISION_TIMEOUT: Duration = Duration::from_secs(TIMEOUT_SECONDS as u6
 /// Maximum size of a review that is decided on the receiving thread, which takes well under a millisecond.
 const SMALL_BODY_BYTES: usize = 16 << 10;
 
+/// Maximum size of all large bodies in memory.
+const HELD_BYTES: usize = 4 * MAX_BODY_BYTES;
+/// Maximum size of all large reviews that are decided in parallel. A decision can need 50 times as much. A larger one is decided alone.
+const DECIDED_BYTES: usize = 1 << 20;
+
 /// State of the handlers.
 pub struct AppState {
     /// The state of admission.
@@ -52,8 +59,12 @@ pub struct AppState {
     pub decision_timeout: Duration,
     /// Maximum size of a review that is decided on the receiving thread.
     pub small_body: usize,
-    /// Limits the number of large reviews that are decided in parallel.
-    pub large_reviews: Arc<Semaphore>,
+    /// The free bytes for large bodies.
+    pub held: Semaphore,
+    /// The free bytes for their decisions.
+    pub decided: Arc<Semaphore>,
+    /// The least number of bytes that a decision takes, so that no more of them run than there are cores.
+    pub share: usize,
 }
 
 impl AppState {
@@ -65,7 +76,9 @@ impl AppState {
             metrics: Arc::new(()),
             decision_timeout: DECISION_TIMEOUT,
             small_body: SMALL_BODY_BYTES,
-            large_reviews: Arc::new(Semaphore::new(cores)),
+            held: Semaphore::new(HELD_BYTES),
+            decided: Arc::new(Semaphore::new(DECIDED_BYTES)),
+            share: DECIDED_BYTES / cores,
         }
     }
 }
@@ -95,10 +108,27 @@ async fn guarded(answer: impl Future<Output = Response>) -> Response {
     response
 }
 
-/// Waits for the whole body of a request.
-async fn body(mut request: Request) -> Result<Bytes, Response> {
+/// Waits for the whole body of a request. A large one comes with its part of the budget.
+async fn body(
+    state: &AppState,
+    mut request: Request,
+) -> Result<(Bytes, Option<SemaphorePermit<'_>>), Response> {
+    let announced = request.body().size_hint().upper().and_then(|bytes| usize::try_from(bytes).ok());
+    let bytes = announced.unwrap_or(MAX_BODY_BYTES).min(MAX_BODY_BYTES);
+    let permit = (bytes > SMALL_BODY_BYTES).then(|| state.held.try_acquire_many(permits(bytes))).transpose();
+    let Ok(permit) = permit else {
+        // A client that is still sending would not read the answer.
+        let mut chunks = request.into_body().into_data_stream();
+        while let Some(Ok(_)) = chunks.next().await {}
+        let message = "too many large objects are under review; try again";
+        return Err((StatusCode::TOO_MANY_REQUESTS, [(RETRY_AFTER, "1")], message).into_response());
+    };
     DefaultBodyLimit::max(MAX_BODY_BYTES).apply(&mut request);
-    Bytes::from_request(request, &()).await.map_err(IntoResponse::into_response)
+    Ok((Bytes::from_request(request, &()).await.map_err(IntoResponse::into_response)?, permit))
+}
+
+fn permits(bytes: usize) -> u32 {
+    u32::try_from(bytes).unwrap_or(u32::MAX)
 }
 
 async fn mutate(State(state): State<Arc<AppState>>, request: Request) -> Response {
@@ -109,12 +139,12 @@ async fn validate(State(state): State<Arc<AppState>>, request: Request) -> Respo
     guarded(review(Phase::Validate, state, request)).await
 }
 
-async fn convert(request: Request) -> Response {
-    guarded(refuse(request)).await
+async fn convert(State(state): State<Arc<AppState>>, request: Request) -> Response {
+    guarded(refuse(&state, request)).await
 }
 
 async fn review(phase: Phase, state: Arc<AppState>, request: Request) -> Response {
-    let body = match body(request).await {
+    let (body, _held) = match body(&state, request).await {
         Ok(body) => body,
         Err(refusal) => return refusal,
     };
@@ -148,7 +178,8 @@ fn decide_here(phase: Phase, admission: &Admission, body: &[u8]) -> PendingAnswe
 
 async fn decide_elsewhere(phase: Phase, state: &Arc<AppState>, body: Bytes) -> PendingAnswer {
     let decision = async {
-        let permit = state.large_reviews.clone().acquire_owned().await;
+        let bytes = body.len().clamp(state.share, DECIDED_BYTES);
+        let permit = state.decided.clone().acquire_many_owned(permits(bytes)).await;
         let (state, body) = (state.clone(), body.clone());
         // The permit is released after the decision, even if the client no longer waits for it.
         let decide = move || (decide_here(phase, &state.admission, &body), permit).0;
@@ -156,7 +187,7 @@ async fn decide_elsewhere(phase: Phase, state: &Arc<AppState>, body: Bytes) -> P
     };
     match timeout(state.decision_timeout, decision).await {
         Ok(decision) => decision,
-        Err(_) => Some(timed_out(phase, &body)),
+        Err(_) => Some(timed_out(&body)),
     }
 }
 
@@ -169,8 +200,8 @@ fn respond(answer: PendingAnswer) -> (u16, Response) {
     }
 }
 
-async fn refuse(request: Request) -> Response {
-    match body(request).await.map(|body| conversion::refuse(&body)) {
+async fn refuse(state: &AppState, request: Request) -> Response {
+    match body(state, request).await.map(|(body, _held)| conversion::refuse(&body)) {
         Ok(Ok(review)) => Json(review).into_response(),
         Ok(Err(conversion::NotAConversionReview)) => {
             (StatusCode::BAD_REQUEST, "the body is not a ConversionReview").into_response()

@@ -6063,7 +6063,7 @@ spec:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
                   without a primary, and replaces one pod at a time, only while every instance is ready. Use it if the rollout
-                  that contains the fix waits with the reason `AwaitingTopology`.
+                  that contains the fix waits with the reason `AwaitingTopology`. It also ends a wait with `AwaitingRoom`.
                 format: date-time
                 nullable: true
                 type: string
@@ -7806,6 +7806,41 @@ spec:
                             description: Time is a wrapper around time.Time which supports correct marshaling to YAML and JSON.  Wrappers are provided for many of the factory methods that the time package offers.
                             format: date-time
                             type: string
+                          maxItems: 100
+                          type: array
+                        keptVolumes:
+                          description: Backup volumes that are away, or that were replaced meanwhile. Each is kept until you delete its PVC.
+                          items:
+                            description: A volume with earlier backups.
+                            properties:
+                              claim:
+                                description: The name of its PVC.
+                                type: string
+                              returned:
+                                description: True if it was replaced, and its node is back. Its times can then be restored.
+                                type: boolean
+                              times:
+                                description: The times that it had when it went away.
+                                items:
+                                  description: Times without a gap in the WAL archive. Both ends can be restored.
+                                  properties:
+                                    from:
+                                      description: The first time.
+                                      format: date-time
+                                      type: string
+                                    until:
+                                      description: The last time. Absent while the range grows, because WAL is archived.
+                                      format: date-time
+                                      nullable: true
+                                      type: string
+                                  required:
+                                  - from
+                                  type: object
+                                maxItems: 100
+                                type: array
+                            required:
+                            - claim
+                            type: object
                           maxItems: 100
                           type: array
                         lastDrill:

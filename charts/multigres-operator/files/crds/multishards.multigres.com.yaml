@@ -681,7 +681,7 @@ spec:
               forceRolloutAt:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
-                  without a primary, and replaces one pod at a time, only while every instance is ready.
+                  without a primary, and replaces one pod at a time, only while every instance is ready. It also ends a wait with `AwaitingRoom`.
                 format: date-time
                 nullable: true
                 type: string
@@ -2487,6 +2487,41 @@ spec:
                       type: string
                     maxItems: 100
                     type: array
+                  keptVolumes:
+                    description: Backup volumes that are away, or that were replaced meanwhile. Each is kept until you delete its PVC.
+                    items:
+                      description: A volume with earlier backups.
+                      properties:
+                        claim:
+                          description: The name of its PVC.
+                          type: string
+                        returned:
+                          description: True if it was replaced, and its node is back. Its times can then be restored.
+                          type: boolean
+                        times:
+                          description: The times that it had when it went away.
+                          items:
+                            description: Times without a gap in the WAL archive. Both ends can be restored.
+                            properties:
+                              from:
+                                description: The first time.
+                                format: date-time
+                                type: string
+                              until:
+                                description: The last time. Absent while the range grows, because WAL is archived.
+                                format: date-time
+                                nullable: true
+                                type: string
+                            required:
+                            - from
+                            type: object
+                          maxItems: 100
+                          type: array
+                      required:
+                      - claim
+                      type: object
+                    maxItems: 100
+                    type: array
                   lastDrill:
                     description: The last restore test.
                     nullable: true
@@ -2669,10 +2704,13 @@ spec:
                     description: The pool of the single instance.
                     type: string
                   step:
-                    description: "`Restarting`: that instance gets its new pod. `Copying`: the others copy its data. `Done`: the shard can fail over."
+                    description: |-
+                      `Restarting`: that instance gets its new pod. `Copying`: the others copy its data. `Enlisting`: they become voters, and
+                      there is no way back. `Done`: the shard can fail over.
                     enum:
                     - Restarting
                     - Copying
+                    - Enlisting
                     - Done
                     type: string
                 required:
@@ -2780,6 +2818,23 @@ spec:
                     description: The digest for which pods are replaced. Absent until the content changes for the first time.
                     nullable: true
                     type: string
+                type: object
+              knownData:
+                additionalProperties:
+                  description: The data that an instance was last seen with.
+                  properties:
+                    claimUid:
+                      description: The uid of its PVC.
+                      type: string
+                    replayedBytes:
+                      description: The bytes of WAL that it has replayed as a standby. Absent while it serves.
+                      format: int64
+                      nullable: true
+                      type: integer
+                  required:
+                  - claimUid
+                  type: object
+                description: The data of each voter, by the name of its pod. An instance whose data is older than this votes like a new copy.
                 type: object
               logicalSlots:
                 description: The logical replication slots of the primary, at most 100. A new primary has only the `followingSlots`.

@@ -17,7 +17,7 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use strum::IntoEnumIterator;
 
-use self::events::{Event, History, elections, history, holds, sizes};
+use self::events::{Event, History, elections, false_alarms, history, holds, sizes};
 use super::*;
 
 /// The place of an instance: its pool, which is also its cell, and its ordinal.
@@ -84,6 +84,8 @@ struct World {
     lacks_backups: bool,
     is_consensus_lost: bool,
     is_window_closed: bool,
+    /// True if no pod with a new template fits.
+    is_full: bool,
     /// Uid of the pod that shares its node.
     misplaced: Option<String>,
     /// Uid of the pod whose pooler refuses queries.
@@ -106,6 +108,8 @@ struct World {
     /// Numbers of the pods that were created, and of those with a broken template.
     made: usize,
     wasted: usize,
+    /// Number of the operator's actions.
+    actions: usize,
     /// The operator's memory, the second at which it started, and true if it follows the running backup.
     memory: ShardMemory,
     started: u64,
@@ -192,6 +196,8 @@ enum Blur {
     Misreported,
     /// The operator does not reach its pooler.
     Unreachable,
+    /// Its pooler answers, but gets no answer from PostgreSQL in time, as under a lock or a heavy load.
+    Busy,
 }
 
 impl World {
@@ -266,6 +272,12 @@ proptest! {
     #[test]
     fn no_fact_is_ignored(history in holds()) {
         World::after(&history);
+    }
+
+    #[test]
+    fn a_healthy_database_is_left_alone(history in false_alarms()) {
+        let world = World::after(&history);
+        prop_assert_eq!(world.actions, 0, "{:#?}", world);
     }
 
     #[test]
@@ -344,7 +356,8 @@ fn every_guard_is_needed() {
 
 #[test]
 fn every_fact_is_needed() {
-    let omissions: [(&str, Omission); 5] = [
+    let omissions: [(&str, Omission); 6] = [
+        ("lacks_room", |shard| shard.lacks_room.clear()),
         ("is_consensus_lost", |shard| shard.is_consensus_lost = false),
         ("is_window_closed", |shard| shard.is_window_closed = false),
         ("unread_logs", |shard| shard.unread_logs.clear()),

@@ -149,6 +149,11 @@ fn backups(backup: &BackupStatus) -> String {
     parts.extend(backup.last_drill.as_ref().map(|DrillStatus { time, result, .. }| {
         format!("restore test {} {}", result.as_str().to_lowercase(), second(time.0))
     }));
+    parts.extend(
+        backup.kept_volumes.iter().map(|kept| {
+            format!("PVC {} is kept{}", kept.claim, if kept.returned { "" } else { " but away" })
+        }),
+    );
     parts.join(", ")
 }
 

@@ -24,7 +24,10 @@ use crate::status::TlsState;
 /// The state of a cluster without TLS.
 pub const OFF: TlsState = TlsState { stage: TlsStage::Off, message: None, needs_person: false };
 
-/// What is known about a cluster whose spec asks for TLS.
+/// The beginning of the message while TLS waits for an import, and afterwards for a window.
+pub const AFTER_IMPORT: &str = "The components get TLS after the import";
+
+/// The facts about a cluster whose spec asks for TLS.
 #[derive(Default)]
 pub struct Facts {
     /// The stage in its status.
@@ -40,6 +43,8 @@ pub struct Facts {
     pub unmanaged: Option<ChildKind>,
     /// A shard whose import holds up a switchover in the cluster.
     pub importer: Option<String>,
+    /// True if TLS has waited for an import that has ended, and the window is closed.
+    pub awaits_window: bool,
     /// Another cluster that uses its etcd without a certificate.
     pub neighbor: Option<String>,
 }
@@ -64,8 +69,6 @@ pub fn forget(topology: &mut TopologyReference, own: &LocalObjectReference) {
 
 /// Turns the wanted children into those of the present stage. Returns None once no stage is left.
 pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
-    let state =
-        |stage, message: String| Some(TlsState { stage, message: Some(message), needs_person: false });
     let mut unready = None;
     for etcd in etcds(children).filter(|etcd| !is_plain(&etcd.spec.pods)) {
         let running = same(&facts.observed, etcd);
@@ -80,7 +83,9 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
     let has_plain_etcd = facts.observed.topo_server.as_ref().is_some_and(|etcd| is_plain(&etcd.spec.pods));
     let unmanaged = facts.unmanaged.filter(|_| has_plain_etcd || peers(&facts.observed).any(is_plain));
     // The orchestrators would be away for as long as the import lasts.
-    let importer = facts.importer.as_ref().filter(|_| all(&facts.observed).all(is_plain));
+    let importer = facts.importer.as_ref().map(|it| format!("{AFTER_IMPORT} of MultiShard {it}."));
+    let importer = importer.or(facts.awaits_window.then(|| format!("{AFTER_IMPORT}, in the next window.")));
+    let importer = importer.filter(|_| all(&facts.observed).all(is_plain));
     if peers(children).any(is_plain) || unmanaged.is_some() || importer.is_some() {
         // The change waits, as for a window. New children must reach those that run.
         stay_plain(facts, children, Kept::AsWanted);
@@ -93,8 +98,7 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
                 kind.section()
             )
         });
-        let message = message.or(importer
-            .map(|it| format!("The components get TLS once the import of MultiShard {it} has ended.")));
+        let message = message.or(importer);
         return Some(TlsState { stage: begun.unwrap_or(TlsStage::Off), message, needs_person: true });
     }
     let waits_for_etcd =
@@ -109,6 +113,16 @@ pub fn decide(facts: &Facts, children: &mut Children) -> Option<TlsState> {
     if let Some(message) = instances(facts, children) {
         return state(TlsStage::Instances, message);
     }
+    close(facts, children, waits_for_etcd)
+}
+
+#[expect(clippy::unnecessary_wraps, reason = "it is the result of a decision")]
+fn state(stage: TlsStage, message: String) -> Option<TlsState> {
+    Some(TlsState { stage, message: Some(message), needs_person: false })
+}
+
+/// Ends plain text in etcd once no client needs it. `waits_for_etcd` is the message while a member lacks TLS.
+fn close(facts: &Facts, children: &mut Children, waits_for_etcd: Option<String>) -> Option<TlsState> {
     let closing =
         || state(TlsStage::Closing, "The members of etcd restart in turn, without plain text.".to_owned());
     if !etcds(children).any(|etcd| etcd.spec.accepts_plain_text) {

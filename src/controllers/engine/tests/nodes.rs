@@ -4,7 +4,7 @@ use multigres_crds::labels::Labels;
 use multigres_crds::v1alpha1::{DEPENDS_ON_ONE_NODE, MultiShard, Truth};
 use multigres_crds::{labels, names, resolve};
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{advance, sleep};
 
 use super::super::*;
 use super::repairs::{Fixed, create_instances};
@@ -83,6 +83,7 @@ impl Shard {
         let new = json!({"metadata": {"name": claim, "namespace": "shop", "labels": labels}});
         let mut object = self.server.get(CLAIMS, "shop", claim).unwrap_or(new);
         object["spec"]["volumeName"] = claim.into();
+        object["status"]["phase"] = "Bound".into();
         self.server.create(CLAIMS, object);
     }
 
@@ -133,6 +134,12 @@ impl Shard {
     fn evictions(&self) -> usize {
         self.server.graces().len()
     }
+}
+
+/// Lets minutes pass at once, and then enough time for some passes.
+async fn skip(minutes: u64) {
+    advance(Duration::from_mins(minutes)).await;
+    sleep(Duration::from_secs(45)).await;
 }
 
 fn pod_spec(claim: &str, node: Option<&str>) -> Value {
@@ -209,7 +216,8 @@ async fn lost_backups_get_a_new_claim_only_with_consent_and_a_primary() {
             shard.server.create(CLAIMS, claim);
             let metadata = json!({"name": "server", "namespace": "shop"});
             shard.server.create("pods", json!({"metadata": metadata, "spec": pod_spec(&backups, None)}));
-            sleep(LONG).await;
+            skip(0).await;
+            skip(15).await;
 
             shard.assert_says("Ready", &format!("The volume of PVC {data} is lost with node gone"));
             assert_eq!(shard.says("Ready").contains(&format!("PVC {backups} ")), !is_replaced);
@@ -223,5 +231,72 @@ async fn lost_backups_get_a_new_claim_only_with_consent_and_a_primary() {
             assert_eq!(claims, [true, true, is_replaced, false]);
         };
         shard.run(test).await;
+    }
+}
+
+impl Shard {
+    /// Lets the server of the backups wait for a volume on node `d`. Returns its claim.
+    fn strand_backups(&self) -> String {
+        let backups = self.child.spec.backup_claim();
+        self.bind(&backups, Some("d"));
+        let metadata = json!({"name": "server", "namespace": "shop"});
+        self.server.create("pods", json!({"metadata": metadata, "spec": pod_spec(&backups, None)}));
+        backups
+    }
+
+    fn stop_node(&self, name: &str) {
+        let spec = json!({"taints": [{"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}]});
+        self.server
+            .create("nodes", json!({"metadata": {"name": name, "labels": {HOSTNAME: name}}, "spec": spec}));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_returns_in_time_costs_no_volume() {
+    let test = async |shard: &Shard| {
+        shard.add_node("d", 110);
+        let next = names::backup_claim(&shard.strand_backups(), 1);
+        let is_replaced = || shard.server.get(CLAIMS, "shop", &next).is_some();
+        // The time for which its pod has waited for another reason does not count, nor does an earlier absence.
+        for returns in [true, false] {
+            skip(60).await;
+            shard.stop_node("d");
+            for (patience, is_deleted) in [(60, false), (15, true)] {
+                if is_deleted {
+                    shard.server.delete("nodes", "", "d");
+                }
+                skip(0).await;
+                skip(patience - 2).await;
+                shard.assert_says("Ready", &format!("if the node stays away for {patience} minutes"));
+                assert!(!is_replaced());
+            }
+            if returns {
+                shard.add_node("d", 110);
+            }
+        }
+        skip(1).await;
+        assert!(is_replaced());
+    };
+    Shard::on("abc", true, true).run(test).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn autoscalers_spare_the_server_of_a_local_backup_volume() {
+    for node in [Some("a"), None] {
+        let test = async |shard: &Shard| {
+            let backups = shard.child.spec.backup_claim();
+            let labels =
+                Labels::of_repository(&shard.child.spec.names(), &shard.child.spec.backup_server().unwrap());
+            let metadata = json!({"name": "server", "namespace": "shop", "labels": labels.object()});
+            shard.server.create(
+                "pods",
+                json!({"kind": "Pod", "metadata": metadata, "spec": pod_spec(&backups, Some("a"))}),
+            );
+            shard.bind(&backups, node);
+            skip(0).await;
+            let server = shard.server.get("pods", "shop", "server").unwrap();
+            assert_eq!(server.to_string().contains("do-not-disrupt"), node.is_some());
+        };
+        Shard::on("abc", true, true).run(test).await;
     }
 }

@@ -116,6 +116,11 @@ impl Server {
         self.state().put(key, object);
     }
 
+    /// Deletes an object.
+    pub fn delete(&self, resource: &str, namespace: &str, name: &str) {
+        self.state().remove(&(resource.to_owned(), namespace.to_owned(), name.to_owned()));
+    }
+
     /// An object, if it exists.
     pub fn get(&self, resource: &str, namespace: &str, name: &str) -> Option<Value> {
         let key = (resource.to_owned(), namespace.to_owned(), name.to_owned());

@@ -6,8 +6,7 @@ use multigres_crds::labels::Labels;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::shard::ShardState;
 
-use super::records::key;
-use super::{is_moving, schedules};
+use super::is_moving;
 use crate::build::Build;
 use crate::controllers::child::lost_volumes::{self, LostVolume, Verdict};
 use crate::controllers::child::objects;
@@ -34,6 +33,7 @@ pub async fn replace(shard: &MultiShard, cx: &Context, state: &ShardState) -> Op
     if let Some(trouble) = objects::apply(shard, cx, [&manifest]).await.troubles.pop() {
         return Some(trouble);
     }
+    cx.memory.backups.known(shard, |known| known.repository.forget());
     let note = format!("{}, so a new repository begins on PVC {name}. The former PVC is kept", lost.loss());
     tracing::warn!(note, "replacing a lost volume");
     cx.events.once(shard, EventReason::BackupVolumeReplaced, note).await;
@@ -51,15 +51,22 @@ async fn find(shard: &MultiShard, cx: &Context) -> Option<LostVolume> {
     lost.into_iter().find(|lost| lost.claim == shard.spec.backup_claim())
 }
 
-/// True if the claim replaces a lost one, and no backup has been completed since it was created.
+/// True if the claim replaces one that was lost or deleted, and no backup has been completed since it was created. Some storage
+/// drivers delete the claims of a deleted Node.
 pub fn is_unused(shard: &MultiShard, cx: &Context) -> bool {
-    let created = claim(shard, cx).and_then(|claim| claim.claim?.created);
-    created.filter(|_| shard.spec.pods.replaced_backup_claims > 0).is_some_and(|created| {
-        let (records, key) = (schedules::records(shard, cx), key(shard));
-        let parts = records.iter().flat_map(|record| &record.status).flat_map(|status| &status.shards);
-        let mut done = parts.filter(|part| key.is_of(part) && part.backup_id.is_some());
-        done.all(|part| part.completion_time.as_ref().is_none_or(|time| time.0 < created))
-    })
+    let Some(created) = claim(shard, cx).and_then(|claim| claim.claim?.created) else { return false };
+    let last = shard.status.as_ref().and_then(|status| status.backup.as_ref()?.last_successful.as_ref());
+    let was_deleted = last.is_some() && shard.spec.replace_lost_instances && !is_moving(shard);
+    (was_deleted || shard.spec.pods.replaced_backup_claims > 0) && last.is_none_or(|last| last.0 < created)
+}
+
+/// Publishes an Event about a new repository on a claim that was deleted, and created anew.
+pub async fn announce_deletion(shard: &MultiShard, cx: &Context) {
+    let note = format!(
+        "PVC {} is newer than the last backup, and has no repository, so a new one begins. The earlier backups were on its former volume",
+        shard.spec.backup_claim()
+    );
+    cx.events.once(shard, EventReason::BackupVolumeReplaced, note).await;
 }
 
 fn claim(shard: &MultiShard, cx: &Context) -> Option<Observed> {

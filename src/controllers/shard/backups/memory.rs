@@ -80,8 +80,8 @@ pub struct KnownServer {
     pub has_failed: bool,
     /// Moment at which it was last seen away.
     pub away: Option<Moment>,
-    /// True if its pod is known to have no annotations of the operator against autoscalers.
-    pub may_move: bool,
+    /// True if its pod has the annotations against autoscalers, and the moment at which that was seen.
+    pub annotated: Option<(bool, Moment)>,
     pub loan: Loan,
 }
 

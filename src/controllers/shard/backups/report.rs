@@ -11,12 +11,12 @@ use multigres_crds::v1alpha1::{
 };
 use multigres_planner::Reason;
 use multigres_planner::backup::StoredBackup;
-use multigres_planner::backup::survey::Survey;
+use multigres_planner::backup::survey::{Fault, Survey};
 use multigres_planner::shard::ShardState;
 use multigres_planner::upkeep::repository::Found;
 
 use super::schedules::{schedules, time};
-use super::{archive, is_moving, recorded, server, stranger};
+use super::{archive, is_moving, kept, recorded, server, stranger};
 use crate::controllers::shard::Context;
 use crate::controllers::shard::restore::drill;
 use crate::events::EventReason;
@@ -84,6 +84,7 @@ pub fn report(
     // A later failure may be that of its verification.
     let has_arrived = base.is_some_and(|base| status.last_failed < Some(time(base.ended)));
     let is_leaving = is_moving(shard) && !has_arrived;
+    note_absence(shard, cx, found.as_deref(), &mut status);
     // Restores read the former location until then.
     if let Some(found) = found.as_ref().filter(|found| found.survey.is_former == is_leaving) {
         add_contents(&mut status, &found.survey.backups, found.ranges.clone(), now);
@@ -131,6 +132,23 @@ pub fn report(
         has_election: found.is_some_and(|found| found.has_election()),
         status,
         repository: (!is_leaving).then(|| shard.spec.repository()),
+    }
+}
+
+/// Keeps the times of a backup volume that cannot be read, or has just been replaced.
+fn note_absence(shard: &MultiShard, cx: &Context, found: Option<&Found>, status: &mut BackupStatus) {
+    let stored = shard.status.as_ref().and_then(|status| status.repository.as_ref()?.claim.as_ref());
+    let Some(claim) = stored.filter(|_| shard.spec.backup.is_served() && !is_moving(shard)) else { return };
+    let is_away = found.map(|found| matches!(found.survey.fault, Some(Fault::Unusable(_))));
+    if is_away == Some(true) || claim.name != shard.spec.backup_claim() {
+        let complete_at = cx.memory.backups.known(shard, |known| known.archive.complete_at);
+        kept::record(
+            status,
+            &claim.name,
+            complete_at.map(|at| cx.clock.now().0 - cx.clock.moment().since(at)),
+        );
+    } else if is_away == Some(false) {
+        status.kept_volumes.retain(|kept| kept.claim != claim.name);
     }
 }
 

@@ -61,6 +61,7 @@ pub async fn plan(
         server.health = health(shard, cx, &seen).await;
     }
     server.wanted = images(manifest);
+    let is_unneeded = is_unneeded(shard, cx, state);
     let pools =
         shard.spec.pools.iter().filter(|pool| backup_server::images(pool) == server.wanted.each_ref());
     server.pools = pools.map(|pool| pool.name.clone()).collect();
@@ -74,7 +75,7 @@ pub async fn plan(
         if is_lent {
             known.archive.excuse(state.now);
         }
-        let is_gone = server.health != Health::Ready || (is_lent && server.refuses_primary);
+        let is_gone = (server.health != Health::Ready && !is_unneeded) || (is_lent && server.refuses_primary);
         // A replacement that fails each time must not prevent all backups.
         let is_away = is_gone || (matches!(step, Step::Replace(_)) && !known.server.has_failed);
         if is_away {
@@ -127,7 +128,7 @@ impl ServerPlan {
 /// The problem if the server does not serve the primary. A survey or the archive would show a stopped one only minutes later.
 pub fn problem(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(Reason, String)> {
     let key = key(shard)?;
-    let message = if cx.objects.get(&key)?.workload.ready == 0 {
+    let message = if cx.objects.get(&key)?.workload.ready == 0 && !is_unneeded(shard, cx, state) {
         format!(
             "The server of the backup volume does not run, so no WAL is archived and nothing can be restored. See the pod of \
              Deployment {}.",
@@ -148,6 +149,13 @@ pub fn problem(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(
         )
     };
     Some((Reason::RepositoryUnusable, message))
+}
+
+/// True while a single instance that is to get standbys still mounts the volume itself.
+fn is_unneeded(shard: &MultiShard, cx: &Context, state: &ShardState) -> bool {
+    let primary = state.roles.primary.as_ref().filter(|_| shard.spec.pods.single_instance_pool.is_some());
+    let pod = primary.and_then(|pod| cx.objects.get(&ObjectKey::new("Pod", shard.namespace_str(), pod)));
+    pod.is_some_and(|pod| pod.labels.get(labels::REPOSITORY).is_none())
 }
 
 /// True if the shard has a server that does not serve now.

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use multigres_crds::v1alpha1::{MultiShard, Truth};
 use multigres_planner::shard::ShardState;
-use multigres_planner::succession::lsn;
 use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::shorten;
 use tokio::sync::watch::{Receiver, Sender, channel};
 use tokio_util::task::AbortOnDropHandle;
 
 use self::watch::{Fault, Observation, Test, Watch};
+use super::Memory;
 use crate::controllers::child::topology;
 use crate::controllers::child::upgrade;
 use crate::controllers::shard::Context;
@@ -20,10 +20,13 @@ use crate::status::Trouble;
 use crate::topology::{Commit, PoolerId};
 
 /// The reason for which a hung primary is replaced, for Events.
-pub const HANGS: &str = "its PostgreSQL has finished no commit and written no WAL for 30 s";
+pub const HANGS: &str = "its PostgreSQL has finished no commit and written no WAL for 30 s or more";
 
 /// Time in which the pod of a hung primary ends, unless its kubelet hangs too or a guard keeps it.
 const ENDS_WITHIN: Duration = Duration::from_secs(20);
+
+/// Time after the replacement of a hung primary in which the next one gets more patience.
+const REPEATED_WITHIN: Duration = Duration::from_hours(1);
 
 /// The last known primary of a shard.
 pub struct Watched {
@@ -70,9 +73,17 @@ pub fn is_testing(shard: &MultiShard, cx: &Context) -> bool {
 
 /// The reason why commits do not work, unless the roles show a fault too.
 pub fn trouble(shard: &MultiShard, cx: &Context, serving_writes: Truth) -> Option<Trouble> {
+    let is_repeated = cx.memory.with(shard, |known| is_repeated(&known.instances, cx.clock.moment()));
     with(shard, cx, |Watched { pod, watch, is_replaced, .. }| {
         let is_hidden = !is_replaced && (watch.hung.is_some() || serving_writes == Truth::True);
         Some(match watch.fault.as_ref().filter(|_| is_hidden)? {
+            Fault::Unwritten if is_repeated && watch.hung.is_none() => Trouble::passing(
+                Reason::CommitsHang,
+                format!(
+                    "Pod {pod} finishes no commit. A primary was replaced for that within the last hour, so the operator replaces this \
+                     one only after five minutes without WAL. Check the load, and the storage of all instances."
+                ),
+            ),
             Fault::Unwritten => Trouble::passing(
                 Reason::CommitsHang,
                 format!(
@@ -93,6 +104,10 @@ pub fn trouble(shard: &MultiShard, cx: &Context, serving_writes: Truth) -> Optio
     })
 }
 
+fn is_repeated(memory: &Memory, now: Moment) -> bool {
+    !now.is_due(memory.last_hang, REPEATED_WITHIN)
+}
+
 fn with<T>(shard: &MultiShard, cx: &Context, read: impl FnOnce(&Watched) -> Option<T>) -> Option<T> {
     cx.memory.with(shard, |known| known.instances.commits.as_ref().and_then(read))
 }
@@ -101,14 +116,16 @@ fn with<T>(shard: &MultiShard, cx: &Context, read: impl FnOnce(&Watched) -> Opti
 pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let roles = &state.roles;
     cx.memory.with(shard, |known| {
-        let watched = &mut known.instances.commits;
-        keep_primary(watched, state);
-        let Some(it) = watched.as_mut().filter(|it| !it.is_replaced) else { return };
-        let standbys = roles.members.iter().filter(|(pod, member)| **pod != it.pod && !member.is_reader);
+        if keep_primary(&mut known.instances.commits, state).is_some_and(|former| former.hung().is_some()) {
+            known.instances.last_hang = Some(state.now);
+        }
+        let is_repeated = is_repeated(&known.instances, state.now);
+        let Some(it) = known.instances.commits.as_mut().filter(|it| !it.is_replaced) else { return };
         let seen = Observation {
             now: state.now,
             written: roles.written,
-            replayed: standbys.filter_map(|(_, member)| lsn(&member.replayed)).max(),
+            received: roles.received,
+            is_repeated,
             commits_wait: known.inspection.commits_wait(&it.pod),
             shares_connections: upgrade::has_old_pods(shard, cx),
             test: it.test.as_ref().map(|(test, _)| test.borrow().clone()),
@@ -123,10 +140,10 @@ pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) {
     });
 }
 
-/// Watches the current primary. The former one stays while no other is known, and while it hangs.
-fn keep_primary(watched: &mut Option<Watched>, state: &ShardState) {
+/// Watches the current primary. The former one stays while no other is known, and while it hangs. Returns it afterwards.
+fn keep_primary(watched: &mut Option<Watched>, state: &ShardState) -> Option<Watched> {
     let primary = state.roles.primary.as_ref();
-    watched.take_if(|it| {
+    let former = watched.take_if(|it| {
         it.is_replaced = primary.map_or(it.is_replaced, |primary| *primary != it.pod);
         let Some(pod) = state.pods.iter().find(|pod| pod.uid == it.uid) else { return true };
         it.is_replaced && (it.watch.hung.is_none() || pod.terminating || state.roles.has_joined(&it.pod))
@@ -136,6 +153,7 @@ fn keep_primary(watched: &mut Option<Watched>, state: &ShardState) {
         let (pod, uid) = (pod.name.clone(), pod.uid.clone());
         watched.get_or_insert(Watched { pod, uid, watch: Watch::default(), test: None, is_replaced: false });
     }
+    former
 }
 
 /// Commits twice, so that a fault of the primary differs from one of its standbys.

@@ -17,7 +17,10 @@ use crate::status::Requirement;
 
 /// The shard as it is to run now.
 pub fn as_it_runs(mut shard: Arc<MultiShard>) -> Arc<MultiShard> {
-    let Some(FirstStandbys { pool: first, step, .. }) = under_way(&shard) else {
+    if is_too_late(&shard) {
+        Arc::make_mut(&mut shard).spec.paused = true;
+    }
+    let Some(FirstStandbys { pool: first, step, .. }) = shard.first_standbys() else {
         if shard.spec.pods.single_instance_pool.is_some() {
             Arc::make_mut(&mut shard).spec.pods.single_instance_pool = None;
         }
@@ -39,17 +42,12 @@ fn has_instance_in(spec: &MultiShardSpec, pool: &str) -> bool {
     spec.voting_pools().any(|it| it.name == pool && it.replicas > 0)
 }
 
-/// The step of a shard whose spec asks for standbys, and whose data is still that of a single instance.
-fn under_way(MultiShard { spec, status, .. }: &MultiShard) -> Option<FirstStandbys> {
-    let status = status.as_ref().filter(|_| spec.durability_policy == DurabilityPolicy::AtLeast2)?;
-    if let Some(recorded) = &status.first_standbys {
-        return Some(recorded.clone()).filter(|recorded| recorded.step != Step::Done);
-    }
-    // No other policy allows exactly one instance.
-    let mut pools = status.pools.iter().filter(|(_, pool)| pool.desired_instances > 0);
-    let (name, pool) = pools.next().filter(|_| pools.next().is_none())?;
-    let had_one = pool.desired_instances == 1 && status.initialized != Truth::False;
-    had_one.then(|| FirstStandbys { pool: name.clone(), step: Step::Restarting })
+/// True if the spec asks for one instance again, although the standbys vote. Admission may have missed that by a moment.
+fn is_too_late(shard: &MultiShard) -> bool {
+    let recorded = shard.status.as_ref().and_then(|status| status.first_standbys.as_ref());
+    shard.spec.durability_policy.is_single()
+        && shard.spec.pods.single_instance_pool.is_none()
+        && recorded.is_some_and(|recorded| recorded.step >= Step::Enlisting)
 }
 
 /// Takes the next step, and returns the record for the status.
@@ -62,7 +60,7 @@ pub async fn advance(
     let (spec, status, state) = (&shard.spec, shard.status.as_ref()?, &seen.state);
     let recorded = status.first_standbys.clone();
     let Some(pool) = spec.pods.single_instance_pool.clone() else {
-        return recorded.filter(|_| !spec.durability_policy.is_single());
+        return recorded.filter(|_| !spec.durability_policy.is_single() || is_too_late(shard));
     };
     if !has_instance_in(spec, &pool) {
         return recorded.or(Some(FirstStandbys { pool, step: Step::Restarting }));
@@ -80,28 +78,39 @@ pub async fn advance(
             let has_restarted = is_current && !state.has_work() && (serves || cx.topology.is_absent());
             if has_restarted { Step::Copying } else { Step::Restarting }
         }
-        Some(Step::Copying) if !cx.topology.is_absent() && !enlist(shard, cx).await => Step::Copying,
-        Some(_) => Step::Done,
+        Some(Step::Done) => Step::Done,
+        Some(_) if cx.topology.is_absent() => Step::Done,
+        Some(step) => enlist(shard, cx, step).await.unwrap_or(step),
     };
     Some(FirstStandbys { pool, step })
 }
 
-/// True once the standbys are voters.
-async fn enlist(shard: &MultiShard, cx: &Context) -> bool {
-    let Ok(global) = topology::of_shard(shard, cx).await else { return false };
+/// The step that the standbys have reached. They become voters only after the status has announced it.
+async fn enlist(shard: &MultiShard, cx: &Context, step: Step) -> Option<Step> {
+    let global = topology::of_shard(shard, cx).await.ok()?;
     let voters = shard.spec.voting_pools().map(|pool| pool.replicas).sum::<i32>();
-    let result = global.enlist_standbys(&shard.spec, usize::try_from(voters).unwrap_or_default()).await;
-    result.inspect_err(|error| tracing::warn!(%error, "the standbys are not enlisted yet")).unwrap_or(false)
+    let result = global.enlist_standbys(&shard.spec, usize::try_from(voters).unwrap_or_default(), step).await;
+    result.inspect_err(|error| tracing::warn!(%error, "the standbys are not enlisted yet")).ok()
 }
 
-/// What `Ready` waits for while the shard cannot fail over.
+/// The requirement of `Ready` while the shard cannot fail over.
 pub fn requirement(shard: &MultiShard) -> Option<Requirement> {
+    if is_too_late(shard) {
+        let message = "The standbys are voters, or about to be, so the database cannot have one instance again. Set their number back.";
+        return Some(Requirement {
+            met: Truth::False,
+            reason: Reason::NotReplicating,
+            message: message.to_owned(),
+        });
+    }
     let pool = shard.spec.pods.single_instance_pool.as_ref()?;
     let message = match shard.status.as_ref().and_then(|status| status.first_standbys.as_ref()) {
         _ if !has_instance_in(&shard.spec, pool) => &format!(
             "the spec has its first instance again; bring back the cell of {pool}, and remove it later"
         ),
-        Some(FirstStandbys { step: Step::Copying, .. }) => "its standbys have copied a backup and caught up",
+        Some(FirstStandbys { step: Step::Copying | Step::Enlisting, .. }) => {
+            "its standbys have copied a backup and caught up"
+        }
         _ => "its instance has restarted, and its standbys have caught up",
     };
     let message = format!("The database has no failover until {message}.");
@@ -134,6 +143,7 @@ mod tests {
             (Some(had(1, "True", Some("Restarting"))), true, [1, 0]),
             (Some(had(1, "True", Some("Copying"))), true, [3, 1]),
             (Some(had(3, "True", Some("Copying"))), true, [3, 1]),
+            (Some(had(3, "True", Some("Enlisting"))), true, [3, 1]),
             (Some(had(3, "True", Some("Done"))), false, [3, 1]),
         ] {
             let shard = as_it_runs(Arc::new(MultiShard { status, ..shards(&cluster).next().unwrap() }));
@@ -144,6 +154,23 @@ mod tests {
             let mut moved = MultiShard { status: shard.status.clone(), ..shards(&cluster).next().unwrap() };
             moved.spec.pools[0].name = "other".to_owned();
             assert_eq!((shard.spec.paused, as_it_runs(Arc::new(moved)).spec.paused), (false, is_single));
+        }
+    }
+
+    #[test]
+    fn a_shard_becomes_single_again_only_before_its_standbys_vote() {
+        let spec = json!({"databases": {"templates": [{"name": "app", "spec": {"instances": 1, "storage": "1Gi"}}]}});
+        let cluster = from_value(json!({"metadata": {"name": "c"}, "spec": spec})).unwrap();
+        for (step, stays) in [("Restarting", false), ("Copying", false), ("Enlisting", true), ("Done", true)]
+        {
+            let status =
+                from_value(json!({"firstStandbys": {"pool": "main-primary", "step": step}})).unwrap();
+            let shard = as_it_runs(Arc::new(MultiShard { status, ..shards(&cluster).next().unwrap() }));
+            assert_eq!(
+                [shard.spec.paused, requirement(&shard).is_some(), shard.only_voter().is_none()],
+                [stays; 3],
+                "{step}"
+            );
         }
     }
 }

@@ -142,7 +142,17 @@ impl ObservedPooler {
         self.replication().map_or("", |replication| &replication.last_replay_lsn)
     }
 
-    /// The end of the instance's WAL.
+    /// Position up to which a voting standby has received WAL.
+    pub(super) fn received(&self) -> Option<u64> {
+        lsn(&self.replication().filter(|_| !self.record.is_reader())?.last_receive_lsn)
+    }
+
+    /// The end of a primary's WAL, if its pooler has read that just now.
+    pub(super) fn written(&self) -> Option<u64> {
+        lsn(&self.status()?.wal_position)
+    }
+
+    /// The end of the instance's WAL. A pooler that cannot read it in time repeats an earlier answer.
     pub fn position(&self) -> Option<Position> {
         self.answer.as_ref()?.consensus_status.as_ref()?.position()
     }

@@ -37,7 +37,7 @@ pub async fn pgbouncer_pools_as_its_page_says(bench: &mut Bench) -> anyhow::Resu
     checks::install(&checks::PARTS)?;
     let (node, manifest) = (&mut bench.node, short_form()?);
     create_namespace(node, manifest.namespace).await?;
-    let cluster = &Cluster::applied_directly(node, &bench.report, manifest).await?;
+    let cluster = &Cluster::applied(node, &bench.report, manifest).await?;
     let host = format!("{POOLER}.{}.svc", cluster.manifest.namespace);
     let pooled = |secret: &Connection, key: &str| secret.keys[key].replace(&secret.keys["host"], &host);
 

@@ -50,8 +50,7 @@ pub async fn all_rows_are_restored(bench: &Bench, cluster: &Cluster, clients: Cl
         .replace("name: demo", "name: copy")
         .replace("instances: 3", "instances: 1\n        restoreFrom: {cluster: demo}");
     let copy =
-        Cluster::applied_directly(&bench.node, &bench.report, Manifest { cluster: "copy", text, ..short })
-            .await?;
+        Cluster::applied(&bench.node, &bench.report, Manifest { cluster: "copy", text, ..short }).await?;
     let restored = rows(&copy).await?;
     ensure!(restored == written && !written.trim().ends_with("\n1"), "{restored} instead of {written}");
     let pods = copy

@@ -1,5 +1,6 @@
 //! Workers are drained, die and are replaced under the manifest of the README, which becomes whole without a person.
 
+mod absences;
 mod events;
 mod team;
 mod whole;
@@ -23,8 +24,11 @@ use crate::journal::Gateway;
 use crate::scenarios::plugin;
 use crate::scenarios::repository::server;
 use crate::soak;
+pub use absences::{
+    a_node_that_stays_away_is_replaced, a_stopped_machine_has_lost_nothing, claims_go_with_their_node,
+};
 use events::{Event, Proof, ROUND, Spare};
-pub use team::a_database_grows_with_its_team;
+pub use team::{a_database_grows_with_its_team, one_instance_waits_for_room};
 use whole::{are_kept, claims, data_claims, eventually, is_crowded, is_whole};
 
 /// The indexes of the clients. They run beside the control plane, so they outlast all workers.
@@ -82,8 +86,7 @@ pub async fn a_lost_node_waits_for_the_plugin(bench: &mut Bench) -> anyhow::Resu
     let now = claims(cluster).await?;
     ensure!(now == before, "the claims have changed from {before:?} to {now:?}");
 
-    let program = Plugin::new("multigres", Path::new(OPERATOR), run.bench.node.kubeconfig())?;
-    plugin::run(cluster, &program, &["replace-lost", cluster.manifest.cluster]).await?;
+    run.replace_lost().await?;
     run.heals().await?;
     run.bench.exits.excuse();
     are_kept(cluster, &before, &lost).await
@@ -156,6 +159,9 @@ impl<'b> Run<'b> {
 
         let began = Instant::now();
         let moves_from = self.cause(event, victim).await?;
+        if loses_disk {
+            self.replace_lost().await?;
+        }
         self.heals().await?;
         let pause_since = |from| self.clients.longest_pause(&CLIENTS, from);
         let (pause, in_move) = (pause_since(began), moves_from.map(pause_since));
@@ -246,6 +252,12 @@ impl<'b> Run<'b> {
         .await
     }
 
+    /// Says that the nodes which are gone will not return, so that the operator does not wait for them.
+    async fn replace_lost(&self) -> anyhow::Result<()> {
+        let program = Plugin::new("multigres", Path::new(OPERATOR), self.bench.node.kubeconfig())?;
+        plugin::run(&self.cluster, &program, &["replace-lost", self.cluster.manifest.cluster]).await.map(drop)
+    }
+
     async fn add_spare(&mut self) -> anyhow::Result<()> {
         let spare = self.bench.node.add_worker(SPARE_ZONE).await?;
         self.bench.report.note(&format!("{} has joined", self.name(spare)));
@@ -255,6 +267,11 @@ impl<'b> Run<'b> {
     /// Kills a worker for good, and waits until Kubernetes has removed its pods.
     async fn remove(&mut self, victim: usize, proof: Proof) -> anyhow::Result<()> {
         self.bench.node.destroy(victim).await?;
+        self.declare(victim, proof).await
+    }
+
+    /// Tells Kubernetes that a worker is off, and waits until it has removed its pods.
+    async fn declare(&self, victim: usize, proof: Proof) -> anyhow::Result<()> {
         let name = self.name(victim);
         match proof {
             Proof::Deleted => self.cluster.show(&["delete", "node", name]).await?,

@@ -9,12 +9,14 @@ mod layer;
 use std::io::Write;
 use std::path::PathBuf;
 
+use anyhow::Context;
 use serde::Serialize;
 
 use crate::binaries::{
     ETCD, MULTIADMIN, MULTIGATEWAY, MULTIGRES, MULTIORCH, MULTIPOOLER, PGCTLD, POSTGRES_EXPORTER, Tool,
     VERSITYGW,
 };
+use crate::conda;
 pub use archive::{MANIFEST, digest};
 use layer::{Debian, Layer};
 
@@ -101,6 +103,17 @@ impl Image {
         Self::new("versitygw", ["v1.8.0"])
             .on_debian(&layer::MULTIGRES, "999")
             .with(Source::Tool(&VERSITYGW), "usr/local/bin/versitygw")
+    }
+
+    /// `localhost/multigres/minio:2025` with `minio` and `mc`, for buckets with versions. It needs `micromamba`.
+    pub fn minio() -> anyhow::Result<Self> {
+        let program = |package, name| {
+            conda::program(package, name).map(Source::Binary).context("MinIO needs micromamba")
+        };
+        Ok(Self::new("minio", ["2025"])
+            .on_debian(&layer::MULTIGRES, "999")
+            .with(program("minio-server=2025.01.20.14.49.07", "minio")?, "usr/local/bin/minio")
+            .with(program("minio-client=2025.08.13.08.35.41", "mc")?, "usr/local/bin/mc"))
     }
 
     /// `localhost/multigres/exporter:v0.19.0`, which serves metrics of a PostgreSQL instance.

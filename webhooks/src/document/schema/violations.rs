@@ -15,7 +15,8 @@ use serde_json::{Map, Value};
 use crate::document::path::FieldPath;
 use crate::document::schema::normalize::integer;
 use crate::document::schema::openapi::OpenApi;
-use crate::report::{self, Reason};
+use crate::fast::json::Json;
+use crate::report::{self, Cause, Reason};
 
 /// Message for a field that does not exist in the schema.
 pub const UNKNOWN_FIELD: &str = "unknown field";
@@ -46,6 +47,21 @@ pub enum ViolationOrigin {
     ListKeys,
     /// The deserialization of a value that is valid by the schema.
     Typed,
+}
+
+/// Finds the first list that is too long, without a copy of the value.
+pub(super) fn overlong(schema: &OpenApi, json: Json<'_>, path: &FieldPath) -> Option<Cause> {
+    let Some(items) = schema.items.as_deref() else {
+        let mut fields =
+            schema.properties.iter().filter_map(|(name, schema)| Some((name, schema, json.field(name)?)));
+        return fields.find_map(|(name, schema, field)| overlong(schema, field, &path.clone().field(name)));
+    };
+    let length = json.items().count();
+    if let Some(most) = schema.max_items.filter(|most| length > *most) {
+        let message = format!("Too many: {length}: must have at most {most} items");
+        return Some(Cause::new(Reason::TooMany, path.to_string(), message));
+    }
+    json.items().enumerate().find_map(|(index, item)| overlong(items, item, &path.clone().item(index, "")))
 }
 
 /// Finds duplicate keys in lists.

@@ -102,6 +102,23 @@ async fn a_body_that_does_not_arrive_times_out() {
     assert_eq!(response.status(), StatusCode::GATEWAY_TIMEOUT);
 }
 
+#[tokio::test]
+async fn large_bodies_beyond_the_budget_are_refused_and_small_ones_answered() {
+    let router = router(state(Offline));
+    let waiting = Vec::from_iter((0..HELD_BYTES / MAX_BODY_BYTES).map(|_| {
+        let body = Body::from_stream(futures::stream::pending::<Result<Bytes, std::io::Error>>());
+        let mut request = Box::pin(router.clone().oneshot(Request::post(VALIDATE_PATH).body(body).unwrap()));
+        assert!((&mut request).now_or_never().is_none());
+        request
+    }));
+    let large = || send(&router, Method::POST, VALIDATE_PATH, vec![b' '; 1 << 20]);
+    assert_eq!(large().await.0, StatusCode::TOO_MANY_REQUESTS);
+    let create = request(Kind::Cluster, None, Some(&sample()));
+    assert_eq!(review(&router, VALIDATE_PATH, &create).await["response"]["allowed"], true);
+    drop(waiting);
+    assert_eq!(large().await.0, StatusCode::BAD_REQUEST);
+}
+
 /// An update of a child, which needs its cluster from the caches.
 fn update_of_a_child() -> Value {
     let child = &children(ChildKind::MultiCell, &reviews::cluster())[0];

@@ -92,6 +92,8 @@ pub enum Event {
     KeepRoles,
     /// The maintenance window closes.
     CloseWindow,
+    /// A quota or the nodes have no room for changed pods.
+    FillUp,
     /// An instance lacks its copy of the primary's logical slot.
     LackSlot(usize),
     /// The primary needs five minutes to catch up with its archive.
@@ -189,6 +191,7 @@ pub fn holds() -> impl Strategy<Value = History> {
         6 => event(),
         2 => pod().prop_map(Event::LackSlot),
         1 => pod().prop_map(Event::LoseVolume),
+        1 => Just(Event::FillUp),
         2 => pod().prop_map(Event::Misplace),
         2 => (0..3_usize).prop_map(Event::Prefer),
         2 => select(&[Event::Change(Template::Works), Event::Switch(None)]),
@@ -203,6 +206,17 @@ pub fn holds() -> impl Strategy<Value = History> {
         history.events.splice(..0, first.into_iter().flatten());
         history
     })
+}
+
+/// Histories in which all instances work, although the kubelets, the poolers or the topology say otherwise.
+pub fn false_alarms() -> impl Strategy<Value = History> {
+    let blurs = select(&[Blur::CutOff, Blur::Misreported, Blur::Unreachable, Blur::Busy]);
+    history_of(prop_oneof![
+        4 => (0..6_usize, blurs).prop_map(|(pod, blur)| Event::Blur(pod, blur)),
+        1 => (0..6_usize).prop_map(Event::Lag),
+        3 => select(&[Event::TopologyDown, Event::CutOffPrimary, Event::OperatorElects, Event::Restart, Event::EndFaults]),
+        4 => (1..10_usize, select(&[5, 15, 70])).prop_map(|(passes, seconds)| Event::Run { passes, seconds, progress: true }),
+    ])
 }
 
 fn history_of(event: impl Strategy<Value = Event>) -> impl Strategy<Value = History> {
@@ -292,6 +306,7 @@ impl World {
             Event::LoseBackups => self.lacks_backups = true,
             Event::LoseConsensus => self.is_consensus_lost = true,
             Event::KeepRoles => self.keeps_roles = true,
+            Event::FillUp => self.is_full = true,
             Event::CloseWindow => self.is_window_closed = true,
             Event::LackSlot(pod) => {
                 self.without_slot.extend(self.slot(pod));
@@ -314,7 +329,7 @@ impl World {
     pub fn end_faults(&mut self) {
         (self.is_topology_down, self.is_growing, self.is_foreign) = (false, false, false);
         (self.lacks_backups, self.refuses_evictions, self.refuses_departures) = (false, false, false);
-        (self.is_consensus_lost, self.is_window_closed) = (false, false);
+        (self.is_consensus_lost, self.is_window_closed, self.is_full) = (false, false, false);
         self.without_slot.clear();
         self.volumes.values_mut().for_each(|volume| volume.is_lost = false);
         self.secret.get_or_insert(self.password);

@@ -99,6 +99,8 @@ impl World {
             return self.judge_removal(slot, check);
         }
         check(self.secret.is_some(), "the new pod cannot start");
+        let lacks_room = matches!(cause, Cause::Outdated(_)) && self.is_full && !self.is_forced;
+        check(!lacks_room, "a pod is ended for a change that cannot finish");
         self.judge_vote(slot, check);
         if matches!(cause, Cause::Misplaced | Cause::NotPreferred) {
             check(!self.is_window_closed, "a move ignores the window");

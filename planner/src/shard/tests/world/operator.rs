@@ -89,6 +89,14 @@ impl World {
             has_new_cohort: false,
             is_rejoining: false,
             importer: None,
+            claims: BTreeMap::new(),
+            recorded_data: BTreeMap::new(),
+            lacks_room: self
+                .pods
+                .keys()
+                .filter(|_| self.is_full)
+                .map(|slot| (name(*slot), String::new()))
+                .collect(),
             full_volumes: BTreeSet::new(),
             new_root: NewRoot::default(),
         };
@@ -161,6 +169,9 @@ impl World {
                 member.has_taken_part = volume.commit.is_some();
                 member.abandoned = primary.is_some() && volume.damage == Some(Damage::Stranded);
                 member.hidden_fault = self.fault.filter(|_| is_primary);
+                if pod.blur == Some(Blur::Busy) {
+                    (member.role, member.streaming, member.unsure) = (None, false, true);
+                }
             } else if !is_reader && self.pods.get(&slot).is_some_and(|pod| pod.stuck || !pod.terminating) {
                 // A pooler that was shut down says so in its record.
                 roles.unseen.push(Roles::unseen_pooler(&name(slot)));
@@ -193,6 +204,7 @@ impl World {
         self.switchover.take_if(|_| decision.switchover.as_ref().is_some_and(|answer| answer.has_ended));
         if let Some(action) = &decision.action {
             self.judge(action, decision.lost_slots.is_some());
+            self.actions += 1;
             let outcome = self.take(action);
             self.memory.note(action, outcome, shard.now);
         }

@@ -22,7 +22,7 @@ fn cluster(internal: bool) -> MultigresCluster {
     serde_json::from_value(cluster).unwrap()
 }
 
-/// What a member of etcd serves.
+/// The protocols that a member of etcd serves.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Serves {
     Plain,
@@ -34,7 +34,7 @@ enum Serves {
 struct World {
     children: Children,
     members: [Serves; 3],
-    /// Whether each pod has TLS, by the name of its child.
+    /// True for each pod with TLS, by the name of its child.
     pods: BTreeMap<String, Vec<bool>>,
     state: Option<TlsState>,
 }
@@ -255,8 +255,11 @@ fn etcd_stays_open_for_another_cluster() {
 
 #[test]
 fn the_source_of_an_import_keeps_its_orchestrators() {
-    let facts = Facts { importer: Some("copy".to_owned()), ..World::plain().facts() };
-    let mut children = resolve::children(&cluster(true));
-    assert!(decide(&facts, &mut children).unwrap().message.unwrap().contains("MultiShard copy"));
-    assert!(all(&children).all(is_plain) && children.orch.unwrap().spec.has_pods());
+    for (importer, words) in [(Some("copy".to_owned()), "MultiShard copy"), (None, "next window")] {
+        let facts = Facts { importer, awaits_window: true, ..World::plain().facts() };
+        let mut children = resolve::children(&cluster(true));
+        let said = decide(&facts, &mut children).unwrap().message.unwrap();
+        assert!(said.starts_with(AFTER_IMPORT) && said.contains(words), "{said}");
+        assert!(all(&children).all(is_plain) && children.orch.unwrap().spec.has_pods());
+    }
 }

@@ -13,6 +13,8 @@ const STILL: Duration = Duration::from_secs(5);
 const STALLED: Duration = Duration::from_secs(10);
 /// Duration of a test from which commits count as stalled in any case. If the primary has written no WAL in that time, it hangs.
 const HUNG: Duration = Duration::from_secs(30);
+/// The same for the successor of a hung primary. The cause may be the load, or storage that they share.
+const HUNG_AGAIN: Duration = Duration::from_mins(5);
 
 /// The state of a test commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,8 +44,10 @@ pub struct Observation {
     pub now: Moment,
     /// The end of the primary's WAL.
     pub written: Option<u64>,
-    /// The furthest position that a voting standby has replayed.
-    pub replayed: Option<u64>,
+    /// The furthest position that a voting standby has received. Their replay may wait for a query, which holds up no commit.
+    pub received: Option<u64>,
+    /// True if an earlier primary was replaced as hung a short while ago.
+    pub is_repeated: bool,
     /// True if the commit of a client may have waited for some seconds.
     pub commits_wait: bool,
     /// True if a test may wait for a connection of the pooler that clients hold.
@@ -69,7 +73,7 @@ impl Position {
 #[derive(Debug, Default)]
 pub struct Watch {
     written: Position,
-    replayed: Position,
+    received: Position,
     /// The moment at which the last test began.
     tested: Option<Moment>,
     refusal: Option<String>,
@@ -81,14 +85,16 @@ pub struct Watch {
 impl Watch {
     /// Judges an observation. Returns true if a test must begin now.
     pub fn note(&mut self, seen: &Observation) -> bool {
-        let replayed = self.replayed.still_for(seen.replayed, seen.now);
-        // A standby that catches up moves although its primary hangs, so it is only the second witness.
-        let unwritten = self.written.still_for(seen.written, seen.now).or(replayed).unwrap_or_default();
-        let is_still = unwritten.max(replayed.unwrap_or_default()) >= STILL;
+        let received = self.received.still_for(seen.received, seen.now);
+        // A standby that catches up moves although its primary hangs. One that is ahead proves that the primary has moved.
+        let written = seen.written.map(|written| written.max(seen.received.unwrap_or_default()));
+        let unwritten = self.written.still_for(written, seen.now).or(received).unwrap_or_default();
+        let is_still = unwritten.max(received.unwrap_or_default()) >= STILL;
+        let patience = if seen.is_repeated { HUNG_AGAIN } else { HUNG };
         let waited = self.tested.map_or_default(|began| seen.now.since(began));
         let waits_for = match &seen.test {
             Some(Test::Writing) => {
-                if waited.min(unwritten) >= HUNG && (seen.commits_wait || !seen.shares_connections) {
+                if waited.min(unwritten) >= patience && (seen.commits_wait || !seen.shares_connections) {
                     self.hung.get_or_insert(seen.now);
                 }
                 Some(Fault::Unwritten)
@@ -122,12 +128,16 @@ impl Watch {
 
 #[cfg(test)]
 mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
     use super::*;
 
     /// The course of a position over the seconds.
     type Course = fn(u64) -> Option<u64>;
     const MOVES: Course = Some;
     const STANDS: Course = |_| Some(7);
+    const STANDS_AHEAD: Course = |_| Some(1000);
     const UNKNOWN: Course = |_| None;
     /// A disk that needs 25 s for each write.
     const CRAWLS: Course = |second| Some(second / 25);
@@ -135,7 +145,7 @@ mod tests {
     /// Observes a primary each second for ten minutes. Returns the second of the first fault with that fault, the second from
     /// which it hangs, and the number of tests. `test` gives the state of a test by its age.
     fn watch(
-        (written, replayed): (Course, Course),
+        (written, received): (Course, Course),
         facts: &Observation,
         test: impl Fn(u64) -> Test,
     ) -> (Option<(u64, Fault)>, Option<u64>, usize) {
@@ -145,7 +155,7 @@ mod tests {
             let seen = Observation {
                 now: Moment(Duration::from_secs(second)),
                 written: written(second),
-                replayed: replayed(second),
+                received: received(second),
                 test: began.last().map(|began| test(second - began)),
                 ..facts.clone()
             };
@@ -161,6 +171,7 @@ mod tests {
         let (calm, waiting) =
             (Observation::default(), Observation { commits_wait: true, ..Default::default() });
         let shared = Observation { shares_connections: true, ..Default::default() };
+        let again = Observation { is_repeated: true, ..Default::default() };
         let (unwritten, unacknowledged) = (Some((15, Fault::Unwritten)), Some((15, Fault::Unacknowledged)));
         let refused = || "no".to_owned();
         for (what, courses, facts, test, expected) in [
@@ -171,7 +182,15 @@ mod tests {
             ("hung", (STANDS, STANDS), &calm, Test::Writing, (unwritten.clone(), Some(35), 1)),
             ("hung alone", (STANDS, UNKNOWN), &calm, Test::Writing, (unwritten.clone(), Some(35), 1)),
             ("hung, and mute", (UNKNOWN, STANDS), &calm, Test::Writing, (unwritten.clone(), Some(35), 1)),
-            ("hung, and ahead", (STANDS, MOVES), &calm, Test::Writing, (unwritten.clone(), Some(35), 1)),
+            (
+                "hung, and ahead",
+                (STANDS_AHEAD, MOVES),
+                &calm,
+                Test::Writing,
+                (unwritten.clone(), Some(35), 1),
+            ),
+            ("hung again", (STANDS, STANDS), &again, Test::Writing, (unwritten.clone(), Some(305), 1)),
+            ("cached", (|_| Some(0), MOVES), &calm, Test::Writing, (None, None, 0)),
             ("full pool", (STANDS, STANDS), &shared, Test::Writing, (unwritten.clone(), None, 1)),
             ("crawling", (CRAWLS, CRAWLS), &calm, Test::Writing, (unwritten, None, 1)),
             (
@@ -196,6 +215,33 @@ mod tests {
         }
         let slow = |age| if age < 25 { Test::Writing } else { Test::Passed };
         assert_eq!(watch((MOVES, MOVES), &waiting, slow), (None, None, 24));
+    }
+
+    proptest! {
+        /// Clients commit each second, and no test ever ends. Each answer of a pooler is fresh, missing, or the last one again.
+        #[test]
+        fn a_primary_that_commits_never_hangs(phases in vec((0..3, any::<bool>(), 1..90_u64), 1..9), commits_wait: bool) {
+            let (mut watch, mut second, mut cached) = (Watch::default(), 0, 0);
+            for (answer, is_standby_heard, seconds) in phases {
+                for _ in 0..seconds {
+                    second += 1;
+                    if answer == 0 {
+                        cached = second;
+                    }
+                    // Without a standby, only the pooler can tell that its answer is old.
+                    let is_heard = answer == 0 || (answer == 1 && is_standby_heard);
+                    watch.note(&Observation {
+                        now: Moment(Duration::from_secs(second)),
+                        written: is_heard.then_some(cached),
+                        received: is_standby_heard.then_some(second),
+                        test: watch.tested.map(|_| Test::Writing),
+                        commits_wait,
+                        ..Observation::default()
+                    });
+                    prop_assert_eq!(watch.hung, None);
+                }
+            }
+        }
     }
 
     #[test]

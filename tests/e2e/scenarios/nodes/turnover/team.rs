@@ -17,13 +17,13 @@ use crate::cluster::{Cluster, Manifest, Seen, create_namespace};
 use crate::history::Clients;
 use crate::journal::Gateway;
 use crate::scenarios::backups::backed_up;
+use crate::scenarios::restore::archive;
 
 const STORAGE: &str = "        storage: 10Gi\n";
 const BUCKET: &str = "  backup:\n    s3: {bucket: backups, region: us-east-1, endpoint: \"https://s3.multigres.svc:7070\",\n      \
                       credentialsSecretRef: {name: s3-keys}, caSecretRef: {name: s3-ca}}\n  databases:\n";
 
-/// Each edit does what its plan says, the first Secret stays, and the death of the primary's node at the end loses nothing.
-pub async fn a_database_grows_with_its_team(bench: &mut Bench) -> anyhow::Result<()> {
+async fn with_one_instance(bench: &mut Bench) -> anyhow::Result<Run<'_>> {
     let short = layouts::short_form()?;
     let manifest = Manifest { text: short.text.replace("instances: 3", "instances: 1"), ..short };
     create_namespace(&bench.node, manifest.namespace).await?;
@@ -32,7 +32,48 @@ pub async fn a_database_grows_with_its_team(bench: &mut Bench) -> anyhow::Result
     let cluster = Cluster::serving_with(&bench.node, &bench.report, manifest, impatient).await?;
     cluster.journal.retire();
     let clients = Clients::start(vec![cluster.journal.gateway(); CLIENTS.len()]).await?;
-    let mut run = Run { bench, volumes: Volumes::Network, cluster, clients, move_pause: None };
+    Ok(Run { bench, volumes: Volumes::Network, cluster, clients, move_pause: None })
+}
+
+/// Neither a quota nor a request that fits on no node stops the instance. Then it gets standbys, and loses them before they vote.
+pub async fn one_instance_waits_for_room(bench: &mut Bench) -> anyhow::Result<()> {
+    const THREE: (&str, &str) = ("instances: 1", "instances: 3");
+    let mut run = with_one_instance(bench).await?;
+    let before = uids(&run.cluster.ready().await?);
+    let huge = format!("{STORAGE}        resources: {{requests: {{cpu: 500, memory: 1Gi}}}}\n");
+    run.cluster.show(&["create", "quota", "full", "--hard=pods=3"]).await?;
+    run.cluster.show(&["wait", "quota/full", "--for=jsonpath={.status.used.pods}=3"]).await?;
+    for ((from, to), words) in [(THREE, "ResourceQuota full"), ((STORAGE, huge.as_str()), "no node has room")]
+    {
+        run.cluster.change(&[(from, to)]).await?;
+        let waits =
+            |seen: &Seen| seen.shard_status().rollout.is_some_and(|it| format!("{it:?}").contains(words));
+        let seen = run
+            .cluster
+            .until("the instance waits for room", |seen| waits(seen) || uids(seen) != before)
+            .await?;
+        ensure!(uids(&seen) == before, "the instance was ended");
+        run.clients.until_all_write().await?;
+        archive(&run.cluster, seen.primary().context("nobody leads")?).await?;
+        run.cluster.change(&[(to, from)]).await?;
+        ensure!(uids(&run.cluster.ready().await?) == before, "the instance was ended on the way back");
+    }
+    run.cluster.show(&["delete", "quota", "full"]).await?;
+    run.cluster.change(&[THREE]).await?;
+    run.cluster.until("the standbys copy a backup", |seen| seen.pods.len() == 3).await?;
+    run.cluster.change(&[(THREE.1, THREE.0)]).await?;
+    let is_single =
+        |seen: &Seen| seen.is_settled() && seen.pods.len() == 1 && seen.is("Progressing", "False");
+    run.cluster.until("one instance is left", is_single).await?;
+    backed_up(&run.cluster).await?;
+    run.clients.until_all_write().await?;
+    run.cluster.change(&[THREE]).await?;
+    run.heals().await
+}
+
+/// Each edit does what its plan says, the first Secret stays, and the death of the primary's node at the end loses nothing.
+pub async fn a_database_grows_with_its_team(bench: &mut Bench) -> anyhow::Result<()> {
+    let mut run = with_one_instance(bench).await?;
     let secret = ["get", "secret", "demo-app-connection", "-o", "jsonpath={.metadata.uid} {.data.uri}"];
     let first = run.cluster.kubectl(&secret).await?;
 
@@ -80,7 +121,7 @@ async fn grows_to_three(run: &mut Run<'_>) -> anyhow::Result<()> {
     let before = planned(run, ("instances: 1", "instances: 3"), &plan).await?;
     let step = |seen: &Seen| seen.shard_status().first_standbys.map(|it| it.step);
     let mut restarted = None;
-    for wanted in [Step::Restarting, Step::Copying, Step::Done] {
+    for wanted in [Step::Restarting, Step::Copying, Step::Enlisting, Step::Done] {
         let seen =
             run.cluster.until(&format!("the step is {wanted:?}"), |seen| step(seen) >= Some(wanted)).await?;
         ensure!(step(&seen) == Some(Step::Done) || !seen.is_settled(), "it is Ready without a failover");
