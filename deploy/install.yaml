@@ -16328,7 +16328,7 @@ spec:
         x-kubernetes-validations:
         - fieldPath: .spec.durabilityPolicy
           message: "durabilityPolicy cannot be changed: it is read at bootstrap only"
-          rule: "!has(self.spec.durabilityPolicy) || !has(oldSelf.spec.durabilityPolicy) || self.spec.durabilityPolicy == oldSelf.spec.durabilityPolicy || oldSelf.spec.durabilityPolicy == 'AT_LEAST_1' && self.spec.durabilityPolicy == 'AT_LEAST_2' || has(oldSelf.status) && has(oldSelf.status.initialized) && oldSelf.status.initialized == 'False'"
+          rule: "!has(self.spec.durabilityPolicy) || !has(oldSelf.spec.durabilityPolicy) || self.spec.durabilityPolicy == oldSelf.spec.durabilityPolicy || oldSelf.spec.durabilityPolicy == 'AT_LEAST_1' && self.spec.durabilityPolicy == 'AT_LEAST_2' || self.spec.durabilityPolicy == 'AT_LEAST_1' && has(oldSelf.status) && (has(oldSelf.status.firstStandbys) ? oldSelf.status.firstStandbys.step in ['Restarting', 'Copying'] : has(oldSelf.status.desiredInstances) && oldSelf.status.desiredInstances == 1) || has(oldSelf.status) && has(oldSelf.status.initialized) && oldSelf.status.initialized == 'False'"
     served: true
     storage: true
     subresources:

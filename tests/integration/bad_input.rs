@@ -274,25 +274,27 @@ fn heavy_reviews() -> Vec<(&'static str, Vec<u8>)> {
     let list = |item: &str, length: usize| format!("[{}]", vec![item; length].join(","));
     let pools =
         format!(r#"{{"name":"a","spec":{{"pools":{}}}}}"#, list(r#"{"cell":1,"primary":1,"replica":1}"#, 20));
-    let keys = Vec::from_iter((0..140_000).map(|number| format!(r#""p{number}":1"#))).join(",");
+    let keys = Vec::from_iter((0..99_000).map(|number| format!(r#""p{number}":1"#))).join(",");
     [
         ("numbers", "/spec/cells/templates", list("0", 1_800_000)),
-        ("databases", "/spec/databases/templates", list(r#"{"name":"a","spec":{"storage":"1Gi"}}"#, 40_000)),
+        ("databases", "/spec/databases/templates", list(r#"{"name":"a","spec":{"storage":"1Gi"}}"#, 20_000)),
         ("errors", "/spec/databases/templates", list(&pools, 50)),
         ("parameters", "/spec/databases", format!(r#"{{"parameters":{{{keys}}}}}"#)),
         (
             "managed fields",
             "/metadata",
-            format!(r#"{{"name":"sound","managedFields":[{{"fieldsV1":{}}}]}}"#, list(r#"{"a":0}"#, 99_000)),
+            format!(r#"{{"name":"sound","managedFields":[{{"fieldsV1":{}}}]}}"#, list(r#"{"a":0}"#, 66_000)),
         ),
-        ("unknown fields", "/spec", format!(r#"{{"paused":1,"x":{}}}"#, list(r#"{"a":0}"#, 99_000))),
+        ("unknown fields", "/spec", format!(r#"{{"paused":1,"x":{}}}"#, list(r#"{"a":0}"#, 66_000))),
     ]
     .map(|(what, pointer, text)| {
         let mut review = review();
         review["request"]["operation"] = "UPDATE".into();
         *review["request"]["object"].pointer_mut(pointer).unwrap() = "HEAVY".into();
         review["request"]["oldObject"] = review["request"]["object"].clone();
-        review["request"]["oldObject"]["spec"]["deletionProtection"] = true.into();
+        if let Some(spec) = review["request"]["oldObject"]["spec"].as_object_mut() {
+            spec.insert("deletionProtection".to_owned(), true.into());
+        }
         (
             what,
             review

@@ -27,8 +27,8 @@ use crate::verdict::{Decision, Denial, RuleGroup, Verdict};
 use crate::wire::response::Review;
 use crate::wire::review::{self, Malformed, Operation, Request, Subject, Undecodable};
 
-/// Maximum number of keys and values in an object. One of the size that etcd stores by default has fewer.
-const MAX_TOKENS: usize = 300_000;
+/// Maximum number of keys and values in an object. A manifest of the size that etcd stores by default has fewer.
+const MAX_TOKENS: usize = 200_000;
 
 /// The webhook that a review was sent to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,6 +89,11 @@ pub struct NotAReview(pub String);
 /// # Errors
 /// If the body is not a review.
 pub fn handle(phase: Phase, body: &[u8], admission: &Admission) -> Result<Answer, NotAReview> {
+    // Each of these bytes may begin a value, and so a token. Both objects together have far fewer.
+    let values = || body.iter().filter(|byte| matches!(byte, b',' | b'[' | b'{')).count();
+    if body.len() > 3 * MAX_TOKENS && values() > 3 * MAX_TOKENS {
+        return refuse_unread(body, invalid(too_large()));
+    }
     review::decode(body, |request| match request {
         Ok(request) => Ok(answer_request(phase, &request, admission)),
         Err(Undecodable::NotAReview(why)) => Err(NotAReview(why)),
@@ -99,14 +104,19 @@ pub fn handle(phase: Phase, body: &[u8], admission: &Admission) -> Result<Answer
     })
 }
 
-/// Answers a review whose decision took too long. Its objects are skipped, so this needs no memory.
+/// Answers a review whose decision took too long.
 ///
 /// # Errors
 /// If the body is not a review.
 pub fn timed_out(body: &[u8]) -> Result<Answer, NotAReview> {
+    refuse_unread(body, Verdict::deny(RuleGroup::Review, Denial::Timeout))
+}
+
+/// Refuses a review without decoding its objects, which needs no memory.
+fn refuse_unread(body: &[u8], verdict: Verdict) -> Result<Answer, NotAReview> {
     let (uid, subject) =
         review::identify(body).ok_or_else(|| NotAReview("the review has no uid".to_owned()))?;
-    Ok(refusal(uid, subject, Verdict::deny(RuleGroup::Review, Denial::Timeout)))
+    Ok(refusal(uid, subject, verdict))
 }
 
 fn refusal(uid: String, subject: Subject, verdict: Verdict) -> Answer {
@@ -159,8 +169,8 @@ fn decide(phase: Phase, request: &Request<'_>, admission: &Admission) -> Verdict
     if is_exempt(kind, request.user_info.username, &admission.operator_user) {
         return Verdict::allow(RuleGroup::Exemption);
     }
-    if let Some(cause) = excess(request) {
-        return invalid(cause);
+    if is_too_large(request) {
+        return invalid(too_large());
     }
     match (phase, kind, request.operation) {
         (_, _, Operation::Connect) => not_handled(request),
@@ -195,13 +205,14 @@ fn missing_object(request: &Request<'_>) -> Option<Cause> {
     Some(Cause::new(Reason::Required, field, message))
 }
 
-/// The error for an object whose review would need too much memory.
-fn excess(request: &Request<'_>) -> Option<Cause> {
-    let objects = [request.object?].into_iter().chain(request.old_object);
-    let size = objects.map(|object| object.tokens().len()).find(|size| *size > MAX_TOKENS)?;
-    let message =
-        format!("has {size} keys and values, but at most {MAX_TOKENS} are reviewed; split the cluster");
-    Some(Cause::new(Reason::TooMany, "", message))
+/// True if the review of an object would need too much memory.
+fn is_too_large(request: &Request<'_>) -> bool {
+    let mut objects = request.object.into_iter().chain(request.old_object);
+    request.operation != Operation::Delete && objects.any(|object| object.tokens().len() > MAX_TOKENS)
+}
+
+fn too_large() -> Cause {
+    Cause::new(Reason::TooMany, "", format!("has more than {MAX_TOKENS} keys and values; split the cluster"))
 }
 
 fn not_handled(request: &Request<'_>) -> Verdict {

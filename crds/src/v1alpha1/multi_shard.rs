@@ -25,11 +25,14 @@ use super::volumes::{RetentionPolicy, VolumeClaimTemplate, VolumeUse};
 use crate::quantity::Quantity;
 use crate::{defaults, names};
 
-/// A single instance may get standbys. Otherwise, the durability policy may be corrected only as long as the status says that
+/// A single instance may get standbys, and lose them until they are enlisted. Otherwise, the durability policy may be corrected only as long as the status says that
 /// there is no data.
 const POLICY_STAYS: &str = "!has(self.spec.durabilityPolicy) || !has(oldSelf.spec.durabilityPolicy) \
     || self.spec.durabilityPolicy == oldSelf.spec.durabilityPolicy \
     || oldSelf.spec.durabilityPolicy == 'AT_LEAST_1' && self.spec.durabilityPolicy == 'AT_LEAST_2' \
+    || self.spec.durabilityPolicy == 'AT_LEAST_1' && has(oldSelf.status) && (has(oldSelf.status.firstStandbys) \
+    ? oldSelf.status.firstStandbys.step in ['Restarting', 'Copying'] \
+    : has(oldSelf.status.desiredInstances) && oldSelf.status.desiredInstances == 1) \
     || has(oldSelf.status) && has(oldSelf.status.initialized) && oldSelf.status.initialized == 'False'";
 
 /// The pools of PostgreSQL instances that hold one key range of a table group.

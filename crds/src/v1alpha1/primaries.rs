@@ -88,12 +88,10 @@ impl MultiShard {
     /// The pool of the only instance that has ever voted, unless others do or are about to.
     pub fn only_voter(&self) -> Option<String> {
         let recorded = self.status.as_ref().and_then(|status| status.first_standbys.clone());
-        match recorded.or_else(|| self.first_standbys()) {
-            Some(first) => (first.step < FirstStandbysStep::Enlisting).then_some(first.pool),
-            None => {
-                let pool = self.spec.voting_pools().find(|pool| pool.replicas > 0);
-                pool.filter(|_| self.spec.durability_policy.is_single()).map(|pool| pool.name.clone())
-            }
+        if let Some(first) = recorded.or_else(|| self.first_standbys()) {
+            return (first.step < FirstStandbysStep::Enlisting).then_some(first.pool);
         }
+        let pool = self.spec.voting_pools().find(|pool| pool.replicas > 0);
+        pool.filter(|_| self.spec.durability_policy.is_single()).map(|pool| pool.name.clone())
     }
 }

@@ -104,6 +104,9 @@ fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
         return Some(Err(Wait::Import(importer.clone())));
     }
     let is_replaced = matches!(action, Action::End { cause: Cause::Outdated(_), .. });
+    if is_replaced && shard.is_stale {
+        return Some(Err(Wait::NewSpec));
+    }
     if let Some(why) = shard.lacks_room.get(&pod.name).filter(|_| is_replaced && !is_forced(shard)) {
         return Some(Err(Wait::Room { pod: pod.name.clone(), why: why.clone() }));
     }

@@ -32,8 +32,8 @@ pub struct ShardState {
     pub pools: Vec<Pool>,
     /// The existing pods.
     pub pods: Vec<Pod>,
-    /// True if the status of a StatefulSet does not describe its current template yet. Outdated pods may then look up
-    /// to date.
+    /// True if the status of a StatefulSet may not describe the template of the spec yet. Outdated pods may then look up
+    /// to date, and the reverse.
     pub is_stale: bool,
     /// The roles that the poolers report.
     pub roles: Roles,

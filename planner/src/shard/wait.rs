@@ -29,6 +29,8 @@ pub enum Wait {
     Archive(u32),
     /// This MultiShard follows the primary through a replication slot, which another primary would lack.
     Import(String),
+    /// The spec has just changed, and may have taken back the reason for a replacement.
+    NewSpec,
     /// The successor of an outdated pod could not start.
     Room {
         /// The outdated pod.
@@ -160,6 +162,7 @@ impl fmt::Display for Wait {
                     "pod {pod} keeps running, because {why}. To replace it anyway, set spec.forceRolloutAt to the current time"
                 )
             }
+            Self::NewSpec => f.write_str("the StatefulSets are getting the changed spec"),
             Self::Password => f.write_str("a new pod would not get the password that PostgreSQL has"),
             Self::Foreign(_, message) => f.write_str(message),
             Self::NoPrimary { can_be_forced: false } => f.write_str(NO_PRIMARY),

@@ -131,6 +131,8 @@ pub struct Repository {
     held_up: Option<Moment>,
     /// True if the volume replaces a lost one, and has never had a backup.
     is_new_volume: bool,
+    /// The arguments of the last call of [`Self::note_volume`].
+    volume: (Option<String>, bool),
 }
 
 impl Repository {
@@ -139,10 +141,15 @@ impl Repository {
         self.occasion.changes += 1;
     }
 
-    /// Forgets the surveys of a volume that has been replaced.
-    pub fn forget(&mut self) {
-        self.note_change();
-        self.found = None;
+    /// Notes the uid of the claim of the backups, and if its server runs. The surveys say nothing about another claim, and a
+    /// server may return with an empty disk.
+    pub fn note_volume(&mut self, claim: Option<String>, is_served: bool) {
+        let (before, was_served) = std::mem::replace(&mut self.volume, (claim, is_served));
+        let is_other = before.is_some() && before != self.volume.0;
+        if is_other || (before.is_some() && is_served && !was_served) {
+            self.note_change();
+        }
+        self.found.take_if(|_| is_other);
     }
 
     /// Notes if the volume replaces a lost one, and has never had a backup. It then gets a new repository.
@@ -288,6 +295,26 @@ mod tests {
         assert_eq!([0, 1].map(|at| repository.restorable(minute(at))), [Some(Ok(())), None]);
         repository.occasion.primary.1 = Some(2);
         assert!(repository.is_in_doubt(None, minute(0)) && repository.restorable(minute(0)).is_none());
+    }
+
+    #[test]
+    fn another_claim_or_a_returning_server_needs_another_survey() {
+        for (steps, is_current, is_known) in [
+            ([(Some("a"), true), (Some("a"), false)], true, true),
+            ([(Some("a"), false), (Some("a"), true)], false, true),
+            ([(Some("a"), true), (Some("b"), true)], false, false),
+            ([(Some("a"), true), (None, true)], false, false),
+        ] {
+            let mut repository = surveyed();
+            for (claim, is_served) in steps {
+                repository.note_volume(claim.map(str::to_owned), is_served);
+            }
+            assert_eq!(
+                (repository.current().is_some(), repository.found.is_some()),
+                (is_current, is_known),
+                "{steps:?}"
+            );
+        }
     }
 
     #[test]

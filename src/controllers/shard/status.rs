@@ -58,6 +58,7 @@ pub fn report(
     let polls = roles.has_poolers()
         || readings.awaits_pooler
         || is_moving
+        || matches!(decision.rollout_wait, Some(Wait::Room { .. } | Wait::NewSpec))
         || restore.trouble.is_some()
         || copies.is_some();
     let troubles = [

@@ -56,7 +56,12 @@ async fn etcd_follows_the_first_standbys_unless_its_number_is_written() {
 #[tokio::test]
 async fn an_instance_waits_for_a_quota_and_can_stay_single() {
     let namespace = Installation::shared().await.namespace("ctl-quota").await;
-    namespace.apply(SINGLE).await.unwrap();
+    // No etcd runs here, so it could get no members.
+    let single = SINGLE.replace(
+        "spec:\n  databases:",
+        "spec:\n  globalTopoServer: {managedSpec: {replicas: 1}}\n  databases:",
+    );
+    namespace.apply(&single).await.unwrap();
     converged(&namespace, "short").await;
     let pods = ["get", "pods", "-o", "jsonpath={.items[*].metadata.uid}"];
     let before = namespace.must(&pods).await;
@@ -65,18 +70,19 @@ async fn an_instance_waits_for_a_quota_and_can_stay_single() {
         .until("resourcequota", "full", "is counted", |quota| quota["status"]["used"]["pods"] == "2")
         .await;
 
-    let three = SINGLE.replace("instances: 1", "instances: 3");
+    let three = single.replace("instances: 1", "instances: 3");
     namespace.apply(&three).await.unwrap();
     let waits =
         |shard: &Value| shard["status"].to_string().contains("ResourceQuota full has too little of pods");
     namespace.until("multishard", "short-app-default-0-inf", "waits for room", waits).await;
-    namespace.apply(SINGLE).await.unwrap();
+    let told = namespace.apply(&single).await.unwrap();
+    assert!(told.contains("app: 3 → 1 instances"), "{told}");
     converged(&namespace, "short").await;
     assert_eq!(namespace.must(&pods).await, before);
 
     namespace.must(&["delete", "quota", "full"]).await;
     namespace.apply(&three).await.unwrap();
     converged(&namespace, "short").await;
-    let refusal = namespace.apply(SINGLE).await.unwrap_err().to_string();
+    let refusal = namespace.apply(&single).await.unwrap_err();
     assert!(refusal.contains("several instances cannot become one"), "{refusal}");
 }

@@ -36,11 +36,11 @@ pub fn warnings(
 ) -> Vec<Warning> {
     let (object, before) = (new.written(), old.written());
     let Some(manifest) = manifests[0].cloned().or_else(|| manifest_of(&object)) else { return Vec::new() };
-    // The only member of etcd is the one stored default that an update replaces.
+    // The number of members of etcd is the one stored default that an update replaces.
     let mut stored = defaulted(&object["spec"], &before["spec"]);
     if let Some((kept, renewed)) =
         stored.pointer_mut(MEMBERS).zip(defaulted(&manifest, &before["spec"]).pointer(MEMBERS))
-        && *kept == 1
+        && (*kept == 1 || *renewed == 1)
     {
         kept.clone_from(renewed);
     }

@@ -29,6 +29,26 @@ fn it_is_replaced_and_backed_up_without_a_standby() {
 }
 
 #[test]
+fn it_keeps_running_without_room_for_its_new_pod() {
+    let mut shard = single();
+    shard.lacks_room.insert("a-0".to_owned(), String::new());
+    assert_eq!(outcome(shard.clone(), ShardState::outdate), "AwaitingRoom");
+    let taken_back = ShardState { is_stale: true, ..single() };
+    assert_eq!(outcome(taken_back, ShardState::outdate), "RollingOut");
+    shard.forced_at = Some(shard.time);
+    assert_eq!(outcome(shard, ShardState::outdate), "evict a-0");
+}
+
+#[test]
+fn standbys_that_never_voted_are_removed() {
+    let mut shard = ShardState { durability: DurabilityPolicy::AtLeast1, ..shard_of(&[("a", 3)]) };
+    shard.lead("a-0");
+    shard.member("a-1").in_cohort = false;
+    shard.member("a-2").in_cohort = false;
+    assert_eq!(outcome(shard, |shard| shard.pools[0].desired = 1), "a to 2");
+}
+
+#[test]
 fn a_template_with_which_it_does_not_start_can_be_corrected() {
     let mut shard = single();
     fail(&mut shard);

@@ -14,6 +14,7 @@ use hyper::body::Frame;
 use hyper::{Method, Request, Response, StatusCode};
 use kube::Client;
 use kube::client::Body;
+use multigres_crds::labels::REPOSITORY_COMPONENT;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
@@ -210,9 +211,14 @@ impl Server {
                     json_of(StatusCode::OK, &list_of(self.state().version, &[]))
                 }
                 Method::GET if query.contains("watch=true") => self.state().watch(&target.resource),
-                // Other selectors are ignored, but no Job has pods here.
+                // Other selectors are ignored, but no Job has pods here, and the pod of a backup server is named `server`.
                 Method::GET if query.contains("job-name") => {
                     json_of(StatusCode::OK, &list_of(self.state().version, &[]))
+                }
+                Method::GET if target.resource == "pods" && query.contains(REPOSITORY_COMPONENT) => {
+                    let mut list = self.state().list(&target);
+                    list["items"].as_array_mut().unwrap().retain(|pod| pod["metadata"]["name"] == "server");
+                    json_of(StatusCode::OK, &list)
                 }
                 Method::GET => json_of(StatusCode::OK, &self.state().list(&target)),
                 _ => {

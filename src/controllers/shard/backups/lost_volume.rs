@@ -33,7 +33,6 @@ pub async fn replace(shard: &MultiShard, cx: &Context, state: &ShardState) -> Op
     if let Some(trouble) = objects::apply(shard, cx, [&manifest]).await.troubles.pop() {
         return Some(trouble);
     }
-    cx.memory.backups.known(shard, |known| known.repository.forget());
     let note = format!("{}, so a new repository begins on PVC {name}. The former PVC is kept", lost.loss());
     tracing::warn!(note, "replacing a lost volume");
     cx.events.once(shard, EventReason::BackupVolumeReplaced, note).await;
@@ -69,7 +68,7 @@ pub async fn announce_deletion(shard: &MultiShard, cx: &Context) {
     cx.events.once(shard, EventReason::BackupVolumeReplaced, note).await;
 }
 
-fn claim(shard: &MultiShard, cx: &Context) -> Option<Observed> {
+pub(super) fn claim(shard: &MultiShard, cx: &Context) -> Option<Observed> {
     cx.objects.get(&ObjectKey::new(
         "PersistentVolumeClaim",
         shard.namespace_str(),

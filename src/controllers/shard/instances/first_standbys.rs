@@ -17,9 +17,6 @@ use crate::status::Requirement;
 
 /// The shard as it is to run now.
 pub fn as_it_runs(mut shard: Arc<MultiShard>) -> Arc<MultiShard> {
-    if is_too_late(&shard) {
-        Arc::make_mut(&mut shard).spec.paused = true;
-    }
     let Some(FirstStandbys { pool: first, step, .. }) = shard.first_standbys() else {
         if shard.spec.pods.single_instance_pool.is_some() {
             Arc::make_mut(&mut shard).spec.pods.single_instance_pool = None;
@@ -42,14 +39,6 @@ fn has_instance_in(spec: &MultiShardSpec, pool: &str) -> bool {
     spec.voting_pools().any(|it| it.name == pool && it.replicas > 0)
 }
 
-/// True if the spec asks for one instance again, although the standbys vote. Admission may have missed that by a moment.
-fn is_too_late(shard: &MultiShard) -> bool {
-    let recorded = shard.status.as_ref().and_then(|status| status.first_standbys.as_ref());
-    shard.spec.durability_policy.is_single()
-        && shard.spec.pods.single_instance_pool.is_none()
-        && recorded.is_some_and(|recorded| recorded.step >= Step::Enlisting)
-}
-
 /// Takes the next step, and returns the record for the status.
 pub async fn advance(
     shard: &MultiShard,
@@ -60,7 +49,7 @@ pub async fn advance(
     let (spec, status, state) = (&shard.spec, shard.status.as_ref()?, &seen.state);
     let recorded = status.first_standbys.clone();
     let Some(pool) = spec.pods.single_instance_pool.clone() else {
-        return recorded.filter(|_| !spec.durability_policy.is_single() || is_too_late(shard));
+        return recorded.filter(|_| !spec.durability_policy.is_single());
     };
     if !has_instance_in(spec, &pool) {
         return recorded.or(Some(FirstStandbys { pool, step: Step::Restarting }));
@@ -85,7 +74,8 @@ pub async fn advance(
     Some(FirstStandbys { pool, step })
 }
 
-/// The step that the standbys have reached. They become voters only after the status has announced it.
+/// The step that the standbys have reached. They become voters only after the status says so, from which on the API server
+/// refuses a spec with one instance.
 async fn enlist(shard: &MultiShard, cx: &Context, step: Step) -> Option<Step> {
     let global = topology::of_shard(shard, cx).await.ok()?;
     let voters = shard.spec.voting_pools().map(|pool| pool.replicas).sum::<i32>();
@@ -95,14 +85,6 @@ async fn enlist(shard: &MultiShard, cx: &Context, step: Step) -> Option<Step> {
 
 /// The requirement of `Ready` while the shard cannot fail over.
 pub fn requirement(shard: &MultiShard) -> Option<Requirement> {
-    if is_too_late(shard) {
-        let message = "The standbys are voters, or about to be, so the database cannot have one instance again. Set their number back.";
-        return Some(Requirement {
-            met: Truth::False,
-            reason: Reason::NotReplicating,
-            message: message.to_owned(),
-        });
-    }
     let pool = shard.spec.pods.single_instance_pool.as_ref()?;
     let message = match shard.status.as_ref().and_then(|status| status.first_standbys.as_ref()) {
         _ if !has_instance_in(&shard.spec, pool) => &format!(
@@ -151,26 +133,12 @@ mod tests {
             assert_eq!(found, replicas, "{:?}", shard.status);
             assert_eq!(shard.spec.durability_policy.is_single(), is_single, "{:?}", shard.status);
             assert_eq!(requirement(&shard).is_some(), is_single, "{:?}", shard.status);
+            let stored = MultiShard { status: shard.status.clone(), ..shards(&cluster).next().unwrap() };
+            let is_enlisting = stored.first_standbys().is_some_and(|first| first.step == Step::Enlisting);
+            assert_eq!(stored.only_voter().is_some(), is_single && !is_enlisting, "{:?}", shard.status);
             let mut moved = MultiShard { status: shard.status.clone(), ..shards(&cluster).next().unwrap() };
             moved.spec.pools[0].name = "other".to_owned();
             assert_eq!((shard.spec.paused, as_it_runs(Arc::new(moved)).spec.paused), (false, is_single));
-        }
-    }
-
-    #[test]
-    fn a_shard_becomes_single_again_only_before_its_standbys_vote() {
-        let spec = json!({"databases": {"templates": [{"name": "app", "spec": {"instances": 1, "storage": "1Gi"}}]}});
-        let cluster = from_value(json!({"metadata": {"name": "c"}, "spec": spec})).unwrap();
-        for (step, stays) in [("Restarting", false), ("Copying", false), ("Enlisting", true), ("Done", true)]
-        {
-            let status =
-                from_value(json!({"firstStandbys": {"pool": "main-primary", "step": step}})).unwrap();
-            let shard = as_it_runs(Arc::new(MultiShard { status, ..shards(&cluster).next().unwrap() }));
-            assert_eq!(
-                [shard.spec.paused, requirement(&shard).is_some(), shard.only_voter().is_none()],
-                [stays; 3],
-                "{step}"
-            );
         }
     }
 }

@@ -21,7 +21,7 @@ pub struct Instances {
     pub pods: Vec<Pod>,
     /// All pods with the labels of the shard.
     pub labeled: Vec<(ObjectKey, Observed)>,
-    /// True if the status of a StatefulSet does not describe its current template.
+    /// True if the status of a StatefulSet does not describe its current template, or that may not be the one of the spec.
     pub is_stale: bool,
     /// Containers that have had another image since they were created, because the platform rewrites it.
     pub rewritten: Vec<String>,
@@ -111,7 +111,7 @@ impl Instances {
                 ..pod
             });
         }
-        Self { labeled, ..instances }
+        Self { labeled, is_stale: instances.is_stale || !is_applied, ..instances }
     }
 
     /// Adds a pool that the spec does not contain, unless it is already known.

@@ -38,6 +38,9 @@ fn volume_claims_are_checked() {
         &[
             (primary(volume("1.5Gi")), &[]),
             (primary(volume("0")), &[&storage]),
+            (primary(volume("100Pi")), &[]),
+            (primary(volume("1e999999")), &[&storage]),
+            (primary(volume("99999999Ei")), &[&storage]),
             (primary(volume("-1Gi")), &[&storage]),
             (primary(volume("1 Gi")), &[&storage]),
             (primary(json!({})), &[&format!("Required {PRIMARY_PATH}.resources.requests.storage")]),
