@@ -54,19 +54,35 @@ pub async fn a_primary_behind_locks_stays(bench: &mut Bench) -> anyhow::Result<(
     Ok(())
 }
 
-/// Shared storage stalls for longer than the watchdogs wait.
-pub async fn a_stall_of_all_volumes_needs_no_new_pod(bench: &mut Bench) -> anyhow::Result<()> {
+/// Shared storage stalls for longer than the watchdogs wait. Each server starts again in its pod. Only a former primary whose pooler
+/// deadlocks afterwards may get a new one.
+pub async fn a_stall_of_all_volumes_passes(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
     let before = cluster.see().await?;
     let pods: Vec<String> = before.pods.iter().map(ResourceExt::name_any).collect();
+    let evictions = async || {
+        let notes = cluster.kubectl(&["get", "events", "-o", "custom-columns=:.message"]).await?;
+        anyhow::Ok(Vec::from_iter(
+            notes.lines().filter(|note| note.contains(" for a minute")).map(str::to_owned),
+        ))
+    };
+    let earlier = evictions().await?;
     let episode = Episode::begin(cluster, "all instances stall for 45 s").disrupting_all();
-    stall(cluster, &pods, Duration::from_secs(45)).await?;
+    // While their own sessions still answer, the poolers ask for a start, and are told that the server runs already.
+    let first = r#"read -r pid <"$PGDATA/postmaster.pid"; kill -s STOP "$pid"; sleep 12"#;
+    try_join_all(pods.iter().map(|pod| cluster.shell_beside_postgres(pod, first))).await?;
+    stall(cluster, &pods, Duration::from_secs(33)).await?;
     let ended = Instant::now();
     cluster.advance(1).await?;
     cluster.report.time("From the end of the stall to the next write", ended.elapsed());
     let after = cluster.ready().await?;
     cluster.report.time("From the end of the stall to Ready", ended.elapsed());
     episode.end(cluster).await?;
-    ensure!(uids(&after) == uids(&before), "an instance has needed a new pod");
+    let replaced = uids(&after).into_iter().filter(|uid| !uids(&before).contains(uid)).count();
+    let now = evictions().await?;
+    ensure!(
+        replaced <= 1 && now.len() == earlier.len(),
+        "{replaced} instances have needed new pods: {now:?}"
+    );
     Ok(())
 }

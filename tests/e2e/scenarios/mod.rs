@@ -154,7 +154,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(failover::a_killed_primary_recovers, "The primary's PostgreSQL is killed"),
     scenario!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
     scenario!(false_alarms::a_primary_behind_locks_stays, "A superuser holds locks for long"),
-    scenario!(false_alarms::a_stall_of_all_volumes_needs_no_new_pod, "All instances stall together"),
+    scenario!(false_alarms::a_stall_of_all_volumes_passes, "All instances stall together"),
     scenario!(hang::a_primary_that_cannot_commit_is_replaced, "The primary's WAL hangs"),
     scenario!(health::alerts_fire_and_clear, "Lag, used connections and old ids"),
     scenario!(health::a_slow_primary_stays, "Ten minutes of load on busy cores"),
