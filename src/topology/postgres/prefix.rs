@@ -43,8 +43,9 @@ mod tests {
                 .unwrap();
             verdict(str::from_utf8(&output.stdout).unwrap())
         };
-        assert_eq!(after("echo ns_c_1").unwrap(), None);
-        let advice = after("echo a warning >&2; echo other_c_1").unwrap().unwrap();
+        let marked = |owner: &str| format!(r#"echo '{{"{owner}/x":{{"type":"file"}}}}'"#);
+        assert_eq!(after(&marked("ns_c_1")).unwrap(), None);
+        let advice = after(&format!("echo a warning >&2; {}", marked("other_c_1"))).unwrap().unwrap();
         assert!(advice.contains("other_c_1") && !advice.contains("a warning"), "{advice}");
         assert!(after("false").unwrap_err().to_string().contains("its bucket cannot be read"));
         assert!(verdict("").is_err());
