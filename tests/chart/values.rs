@@ -66,7 +66,7 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
         ),
         (
             json!({ "rbac": { "changeOwners": true }, "watchNamespaces": ["shop"] }),
-            ("Role/shop/multigres-operator-clusters", "/rules/21".to_owned()),
+            ("Role/shop/multigres-operator-clusters", "/rules/22".to_owned()),
             json!({ "apiGroups": [""], "resources": ["secrets"], "verbs": ["delete"] }),
         ),
         (
