@@ -152,6 +152,11 @@ impl Repository {
         self.found.take_if(|_| is_other);
     }
 
+    /// Notes that the backups move. The surveys are then of the former volume, whatever happens to the next one.
+    pub fn note_move(&mut self) {
+        self.volume = (None, false);
+    }
+
     /// Notes if the volume replaces a lost one, and has never had a backup. It then gets a new repository.
     pub fn note_new_volume(&mut self, is_new: bool) {
         self.is_new_volume = is_new;
@@ -315,6 +320,15 @@ mod tests {
                 "{steps:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_move_keeps_the_survey() {
+        let mut repository = surveyed();
+        repository.note_volume(Some("a".to_owned()), true);
+        repository.note_move();
+        repository.note_volume(Some("b".to_owned()), true);
+        assert!(repository.current().is_some());
     }
 
     #[test]

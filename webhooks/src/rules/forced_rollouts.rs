@@ -4,7 +4,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 
 rule!(
-    /// A forced rollout replaces pods although their shard has no known primary.
+    /// A forced rollout replaces pods although their shard has no known primary, or their successors no room.
     W19 = cluster: forced_rollout
 );
 
@@ -15,6 +15,9 @@ fn forced_rollout(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         return;
     }
     report.warn("forceRolloutAt: for 1 h, outdated pods are replaced one at a time in shards without a primary for 5 min");
+    report.warn(
+        "forceRolloutAt: also replaces instances whose new pods find no room; those stay down until they do",
+    );
     report
         .warn("forceRolloutAt: may interrupt writes; the newest are lost if all volumes that hold them fail");
 }
@@ -31,6 +34,7 @@ mod tests {
         let at = |time: &str| edit("/spec", "/forceRolloutAt", json!(time));
         let warnings = &[
             "forceRolloutAt: for 1 h, outdated pods are replaced one at a time in shards without a primary for 5 min",
+            "forceRolloutAt: also replaces instances whose new pods find no room; those stay down until they do",
             "forceRolloutAt: may interrupt writes; the newest are lost if all volumes that hold them fail",
         ];
         create("W19", &[(vec![], &[]), (vec![at("2026-01-02T03:04:05Z")], warnings)]);

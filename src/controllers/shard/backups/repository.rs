@@ -12,11 +12,14 @@ use crate::topology::{Recheck, Roles, SurveyOrder};
 
 /// Notes the circumstances that outdate a survey.
 pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) {
-    // While the backups move, the claim is not the one that is surveyed.
-    let claim = lost_volume::claim(shard, cx).filter(|_| !is_moving(shard)).map(|claim| claim.uid);
+    let claim = lost_volume::claim(shard, cx).map(|claim| claim.uid);
     let is_served = !server::is_down(shard, cx);
     cx.memory.backups.known(shard, |known| {
-        known.repository.note_volume(claim, is_served);
+        if is_moving(shard) {
+            known.repository.note_move();
+        } else {
+            known.repository.note_volume(claim, is_served);
+        }
         let occasion = &mut known.repository.occasion;
         occasion.grows = !known.archive.fails();
         occasion.generation = shard.metadata.generation;
