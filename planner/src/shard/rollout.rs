@@ -55,9 +55,9 @@ fn idle_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
     // Orchestrators could add a running member to the cohort again right after it has left.
     let may_rejoin = |pod: &Pod| pod.running && shard.roles.is_in_cohort(&pod.name);
     // The standbys that a single instance was about to get have no copies that count.
-    let is_spare = |pod: &Pod| shard.durability.is_single() && shard.membership(pod) == Membership::Detached;
+    let is_unused = |pod: &Pod| shard.durability.is_single() && shard.membership(pod) == Membership::Detached;
     let is_dead =
-        |pod: &Pod| is_stopped(shard, pod) || is_spare(pod) || (is_idle(shard, pod) && !may_rejoin(pod));
+        |pod: &Pod| is_stopped(shard, pod) || is_unused(pod) || (is_idle(shard, pod) && !may_rejoin(pod));
     let dead = shard.surplus().into_iter().filter(|(_, pod)| pod.is_none_or(is_dead));
     let removals = dead.map(|(pool, pod)| {
         let name =
@@ -97,13 +97,12 @@ fn serving_step(shard: &ShardState) -> Option<Result<Action, Wait>> {
     let (pod, purpose, action) = removals.chain(replacements).min_by_key(|(pod, purpose, _)| {
         (cost(shard, pod), *purpose == Purpose::Replace && shard.loses_its_vote(pod))
     })?;
+    let is_replaced = matches!(action, Action::End { cause: Cause::Outdated(_), .. });
     // A surplus primary goes, because an import knows only the instances that the spec asks for.
-    let is_held = matches!(action, Action::End { cause: Cause::Outdated(_), .. })
-        && shard.membership(pod) == Membership::Primary;
+    let is_held = is_replaced && shard.membership(pod) == Membership::Primary;
     if let Some(importer) = shard.importer.as_ref().filter(|_| is_held) {
         return Some(Err(Wait::Import(importer.clone())));
     }
-    let is_replaced = matches!(action, Action::End { cause: Cause::Outdated(_), .. });
     if is_replaced && shard.is_stale {
         return Some(Err(Wait::NewSpec));
     }

@@ -11,6 +11,7 @@ mod clients;
 mod comebacks;
 mod copies;
 mod corrections;
+mod defaults;
 mod direct;
 mod disasters;
 mod elections;
@@ -148,6 +149,9 @@ impl Scenario {
 pub const SCENARIOS: &[Scenario] = &[
     scenario!(online::a_cluster_comes_online_after_one_apply, "From one kubectl apply to the first write"),
     scenario!(ports::no_port_serves_a_stranger, "A caller without credentials tries each port"),
+    scenario!(defaults::no_password_is_logged, "Statements contain a password"),
+    scenario!(defaults::a_named_cell_is_not_public, "A cell has only a name"),
+    scenario!(defaults::protection_covers_the_surroundings, "A protected cluster loses nothing around it"),
     // It needs a database that has had no owner.
     scenario!(second_owner::a_long_reader_holds_up_only_its_table, "A second owner meets a long reader"),
     scenario!(failover::a_deleted_primary_is_replaced, "The primary's pod is deleted"),
@@ -415,6 +419,7 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(parameters::reloads_and_rollouts_are_compared, "The time until a value is in effect"),
     scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     scenario!(internal_tls::a_plain_cluster_gets_tls, "A cluster gets TLS between its components"),
+    scenario!(internal_tls::a_single_instance_gets_tls, "One instance gets TLS between its components"),
     scenario!(network_policies::other_namespaces_reach_only_gateways, "Pods of other namespaces connect"),
     scenario!(observability::components_serve_metrics, "Metrics of all components are read"),
     scenario!(etcd::a_member_that_lost_its_volume_is_replaced, "An etcd member loses its volume"),

@@ -1,10 +1,9 @@
 //! The creation of a cluster, and the correctness of its status.
 
 use anyhow::{Context, ensure};
-use multigres_crds::labels;
 
 use crate::bench::Bench;
-use crate::cluster::{Cluster, POSTGRES_LOG, Seen};
+use crate::cluster::Seen;
 use crate::episode::Episode;
 
 /// Runs the programs of pgctld's checks as pgctld finds them, while Perl cannot start. Debian's wrappers would keep a
@@ -25,33 +24,12 @@ pub async fn a_cluster_comes_online_after_one_apply(bench: &mut Bench) -> anyhow
     ensure!(users.contains("Ada"), "{users}");
     cluster.show(&["get", "secret,pdb,pvc", "-o", "name"]).await?;
     cluster.shell_beside_postgres(&pod, WITHOUT_PERL).await.context("pgctld's checks need Perl")?;
-    no_password_is_logged(cluster, &pod).await?;
 
     let episode = Episode::begin(cluster, "the same manifest applied again").disrupting_none();
     let applied = cluster.apply_again().await?;
     let unchanged = format!("multigrescluster.multigres.com/{} unchanged", cluster.manifest.cluster);
     ensure!(applied.trim() == unchanged, "the same manifest changes something: {applied}");
     episode.end(cluster).await
-}
-
-/// Sets a password through a gateway: with success, with an error of PostgreSQL, and with one of the gateway's parser.
-async fn no_password_is_logged(cluster: &Cluster, pod: &str) -> anyhow::Result<()> {
-    let create = "create role discreet password 'hunter2'";
-    cluster.psql(pod, create).await?;
-    for failing in [create, "alter role discreet password hunter2"] {
-        ensure!(cluster.psql(pod, failing).await.is_err(), "{failing} has succeeded");
-    }
-    cluster.psql(pod, "drop role discreet").await?;
-    let selector = format!("--selector={}={}", labels::CLUSTER, cluster.manifest.cluster);
-    let mut logs = cluster.kubectl(&["logs", &selector, "--all-containers", "--tail=-1"]).await?;
-    let primary = cluster.see().await?.shard_status().primary.context("there is a primary")?;
-    logs += &cluster.shell_beside_postgres(&primary, &format!("cat {POSTGRES_LOG}")).await?;
-    let leak = logs.lines().find(|line| line.contains("hunter2"));
-    ensure!(leak.is_none(), "a password is logged: {leak:?}");
-    for kept in ["create role discreet password [hidden]", "query execution failed"] {
-        ensure!(logs.contains(kept), "no log has {kept:?}");
-    }
-    Ok(())
 }
 
 /// In all scenarios, no status was wrong for longer than the interval in which the operator observes the poolers.
