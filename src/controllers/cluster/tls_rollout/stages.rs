@@ -16,7 +16,7 @@ use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{ChildType, Children};
 use multigres_crds::v1alpha1::{
     LocalObjectReference, MultiOrch, MultiShard, PROGRESSING, PodSettings, TlsStage, TopoServer,
-    TopologyReference, TopologyTls, condition,
+    TopologyReference, TopologyTls, Truth, condition,
 };
 
 use crate::status::TlsState;
@@ -162,6 +162,16 @@ fn close(facts: &Facts, children: &mut Children, waits_for_etcd: Option<String>)
     // The next pass sees the new specs of the others, whose pods may not have changed yet.
     if peers(&facts.observed).any(is_plain) {
         return state(TlsStage::Closing, "etcd accepts plain text until all components have TLS.".to_owned());
+    }
+    // An instance that is still starting needs the topology, which fewer than three members cannot keep up while they restart.
+    let is_down = |shard: &&MultiShard| {
+        shard.is_initialized() && shard.status.as_ref().is_some_and(|it| it.serving_writes != Truth::True)
+    };
+    if let Some(shard) = facts.observed.shards.iter().find(is_down)
+        && etcds(children).any(|etcd| etcd.spec.replicas < 3)
+    {
+        let message = format!("etcd accepts plain text until MultiShard {} serves writes.", shard.name_any());
+        return state(TlsStage::Closing, message);
     }
     etcds(children).for_each(|etcd| etcd.spec.accepts_plain_text = false);
     closing()

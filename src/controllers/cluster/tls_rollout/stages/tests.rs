@@ -78,7 +78,9 @@ impl World {
             Some(TopoServerStatus { conditions, ready_for_tls, ..Default::default() });
         for shard in &mut observed.shards {
             let primary = Some(format!("{}-0", shard.name_any()));
-            shard.status = Some(MultiShardStatus { primary, initialized: Truth::True, ..Default::default() });
+            let (initialized, serving_writes) = (Truth::True, Truth::True);
+            shard.status =
+                Some(MultiShardStatus { primary, initialized, serving_writes, ..Default::default() });
         }
         let mut plain_pods = Vec::new();
         for (child, root, _) in self.workloads() {
@@ -192,6 +194,24 @@ fn once(is_reached: impl Fn(&World) -> bool) -> World {
         }
     }
     panic!("the world never gets there");
+}
+
+#[test]
+fn a_single_member_of_etcd_restarts_only_while_all_shards_serve() {
+    let world = once(|world| world.pods.values().all(|pods| !pods.is_empty() && !pods.contains(&false)));
+    for (members, serving_writes, closes) in [
+        (1, Truth::True, true),
+        (1, Truth::Unknown, false),
+        (1, Truth::False, false),
+        (3, Truth::False, true),
+    ] {
+        let (mut facts, mut children) = (world.facts(), resolve::children(&cluster(true)));
+        facts.observed.topo_server.as_mut().unwrap().spec.accepts_plain_text = true;
+        facts.observed.shards[1].status.as_mut().unwrap().serving_writes = serving_writes;
+        children.topo_server.as_mut().unwrap().spec.replicas = members;
+        let state = decide(&facts, &mut children).unwrap();
+        assert_eq!(!children.topo_server.unwrap().spec.accepts_plain_text, closes, "{:?}", state.message);
+    }
 }
 
 #[test]
