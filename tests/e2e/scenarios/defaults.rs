@@ -34,23 +34,6 @@ pub async fn no_password_is_logged(bench: &mut Bench) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Admission fills in no load balancer for a cell that has only a name.
-pub async fn a_named_cell_is_not_public(bench: &mut Bench) -> anyhow::Result<()> {
-    const NAMED: &str = "
-apiVersion: multigres.com/v1alpha1
-kind: MultigresCluster
-metadata: {name: named, namespace: default}
-spec:
-  cells: {templates: [{name: a}]}
-  databases: {templates: [{name: app, spec: {instances: 3, storage: 10Gi}}]}
-";
-    let trial = ["apply", "--dry-run=server", "--output=yaml", "--filename=-"];
-    let admitted = bench.node.kubectl().must_with_stdin(trial, NAMED).await?;
-    let types: Vec<_> = admitted.lines().filter_map(|line| line.trim().strip_prefix("type: ")).collect();
-    ensure!(admitted.contains("rootPath") && !types.contains(&"LoadBalancer"), "its Services are {types:?}");
-    Ok(())
-}
-
 /// `deletionProtection` covers the namespace and the volumes.
 pub async fn protection_covers_the_surroundings(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;

@@ -104,7 +104,7 @@ pub async fn a_single_instance_gets_tls(bench: &mut Bench) -> anyhow::Result<()>
         stage_of(seen).is_none() && seen.is_settled()
     };
     cluster.within(2 * PATIENCE, "all components demand TLS", has_ended).await?;
-    episode.end(&cluster).await?;
+    episode.so_far(&cluster).await?;
     let all = all.into_inner()?;
     ensure!(all.len() == 2, "the instance has had {} pods", all.len());
     are_closed(node, &cluster).await?;

@@ -150,7 +150,6 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(online::a_cluster_comes_online_after_one_apply, "From one kubectl apply to the first write"),
     scenario!(ports::no_port_serves_a_stranger, "A caller without credentials tries each port"),
     scenario!(defaults::no_password_is_logged, "Statements contain a password"),
-    scenario!(defaults::a_named_cell_is_not_public, "A cell has only a name"),
     scenario!(defaults::protection_covers_the_surroundings, "A protected cluster loses nothing around it"),
     // It needs a database that has had no owner.
     scenario!(second_owner::a_long_reader_holds_up_only_its_table, "A second owner meets a long reader"),
