@@ -59,6 +59,7 @@ pub fn report(
         || readings.awaits_pooler
         || is_moving
         || matches!(decision.rollout_wait, Some(Wait::Room { .. } | Wait::NewSpec))
+        || shard.spec.pods.single_instance_pool.is_some()
         || restore.trouble.is_some()
         || copies.is_some();
     let troubles = [

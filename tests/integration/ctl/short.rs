@@ -82,6 +82,10 @@ async fn an_instance_waits_for_a_quota_and_can_stay_single() {
 
     namespace.must(&["delete", "quota", "full"]).await;
     namespace.apply(&three).await.unwrap();
+    // Fake nodes have no primary, without which the operator replaces no pod.
+    let has_room = |shard: &Value| shard["status"].to_string().contains("AwaitingTopology");
+    namespace.until("multishard", "short-app-default-0-inf", "has room", has_room).await;
+    namespace.must(&["delete", "pod", "short-app-default-0-inf-main-primary-pg-0"]).await;
     converged(&namespace, "short").await;
     let refusal = namespace.apply(&single).await.unwrap_err();
     assert!(refusal.contains("several instances cannot become one"), "{refusal}");
