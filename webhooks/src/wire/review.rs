@@ -8,6 +8,7 @@ use std::fmt::Display;
 use multigres_crds::kind::Kind;
 use serde::Deserialize;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use crate::document::object::Object;
 use crate::fast::json::{Json, Parsed};
@@ -217,39 +218,28 @@ fn undecodable(json: Json<'_>, error: &impl Display) -> Undecodable {
 }
 
 #[derive(Deserialize)]
-struct Outline<T> {
-    request: T,
+struct Outline<'a> {
+    #[serde(borrow)]
+    request: Identity<'a>,
 }
 
+/// Only the uid must be well-formed.
 #[derive(Deserialize)]
-struct Uid {
+struct Identity<'a> {
     uid: String,
-}
-
-#[derive(Deserialize)]
-struct Named {
-    name: String,
-}
-
-#[derive(Deserialize)]
-struct OfKind {
-    kind: KindName,
-}
-
-#[derive(Deserialize)]
-struct KindName {
-    kind: String,
-}
-
-fn outline<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Option<T> {
-    serde_json::from_slice(body).ok().map(|outline: Outline<T>| outline.request)
+    #[serde(borrow)]
+    kind: Option<&'a RawValue>,
+    #[serde(borrow)]
+    name: Option<&'a RawValue>,
 }
 
 /// The uid and the subject of a review, which are read without its objects.
 pub fn identify(body: &[u8]) -> Option<(String, Subject)> {
-    let Uid { uid } = outline(body)?;
-    let kind = outline(body).map_or_default(|OfKind { kind }| kind.kind);
-    Some((uid, Subject { kind, name: outline(body).map_or_default(|Named { name }| name) }))
+    let Outline { request: Identity { uid, kind, name } } = serde_json::from_slice(body).ok()?;
+    let kind =
+        kind.and_then(|kind| GroupKind::deserialize(kind).ok()).map_or_default(|it| it.kind.to_owned());
+    let name = name.and_then(|name| String::deserialize(name).ok()).unwrap_or_default();
+    Some((uid, Subject { kind, name }))
 }
 
 /// Reads a body that is not valid JSON as a whole, for example because of a number that cannot be represented.

@@ -187,7 +187,8 @@ async fn decide_elsewhere(phase: Phase, state: &Arc<AppState>, body: Bytes) -> P
     };
     match timeout(state.decision_timeout, decision).await {
         Ok(decision) => decision,
-        Err(_) => Some(timed_out(&body)),
+        // Finding the uid reads the whole body. On the runtime's threads, many such reviews would cost the Lease.
+        Err(_) => spawn_blocking(move || timed_out(&body)).await.ok(),
     }
 }
 
@@ -201,12 +202,16 @@ fn respond(answer: PendingAnswer) -> (u16, Response) {
 }
 
 async fn refuse(state: &AppState, request: Request) -> Response {
-    match body(state, request).await.map(|(body, _held)| conversion::refuse(&body)) {
+    let (body, _held) = match body(state, request).await {
+        Ok(body) => body,
+        Err(refusal) => return refusal,
+    };
+    match spawn_blocking(move || conversion::refuse(&body)).await {
         Ok(Ok(review)) => Json(review).into_response(),
         Ok(Err(conversion::NotAConversionReview)) => {
             (StatusCode::BAD_REQUEST, "the body is not a ConversionReview").into_response()
         }
-        Err(refusal) => refusal,
+        Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
     }
 }
 
