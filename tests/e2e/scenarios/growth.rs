@@ -78,10 +78,12 @@ pub async fn volumes_grow_before_they_fill(bench: &mut Bench) -> anyhow::Result<
         let began = Instant::now();
         while began.elapsed() < FULL {
             sleep(Duration::from_secs(5)).await;
-            ensure!(untouched(&before, &cluster.see().await?, false).is_empty(), "a pod was replaced");
+            let seen = cluster.see().await?;
+            ensure!(untouched(&before, &seen, false).is_empty(), "a pod was replaced");
+            ensure!(seen.shard_reports("VolumeFull"), "the status no longer names a full volume");
         }
-        ensure!(is_named(&cluster.see().await?), "the status no longer names the volumes");
-        Ok(())
+        // A volume that was measured just after a restartpoint had room, and is measured again a minute later.
+        cluster.until("the status still names the volumes", is_named).await.map(drop)
     };
     tokio::select! {
         stayed = stays => stayed?,
