@@ -83,7 +83,7 @@ pub async fn volumes_grow_before_they_fill(bench: &mut Bench) -> anyhow::Result<
             ensure!(seen.shard_reports("VolumeFull"), "the status no longer names a full volume");
         }
         // A volume that was measured just after a restartpoint had room, and is measured again a minute later.
-        cluster.until("the status still names the volumes", is_named).await.map(drop)
+        cluster.within(FULL, "the status still names the volumes", is_named).await.map(drop)
     };
     tokio::select! {
         stayed = stays => stayed?,
