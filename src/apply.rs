@@ -236,7 +236,7 @@ impl Applier {
                 // If the manifest is the same as before, somebody else has changed the object.
                 let is_same_manifest =
                     verified.is_some_and(|verified| verified.desired == Some(object.digest));
-                let desired = if manifest.keeps_pods { held::keep_pods(&desired, &live) } else { desired };
+                let desired = held::keep(manifest.keeps, desired, &live);
                 self.update(&object, desired, live, is_same_manifest).await
             }
         }
@@ -435,7 +435,7 @@ impl Manifest {
 /// Digest of a manifest. The owner is not part of it, because digests are remembered for each owner.
 fn digest(manifest: &Manifest) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (content(&manifest.body), manifest.ownership, manifest.keeps_pods).hash(&mut hasher);
+    (content(&manifest.body), manifest.ownership, manifest.keeps).hash(&mut hasher);
     hasher.finish()
 }
 

@@ -17,7 +17,6 @@ pub mod controllers;
 pub mod crd_check;
 pub mod election;
 pub mod events;
-mod fields;
 pub mod impact;
 pub mod install;
 pub mod leadership;

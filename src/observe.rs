@@ -31,9 +31,9 @@ use crate::memory::Entries;
 
 pub use classes::Classes;
 pub use cluster_index::ClusterIndex;
-pub use instance::{COPY_DATA, FailedCheck, Instance};
+pub use instance::{COPY_DATA, FailedCheck, Instance, NO_IMAGE};
 pub use placement::PodPlacement;
-pub use projection::{Observed, Owner, Workload, content};
+pub use projection::{Agent, Observed, Owner, Workload, content};
 pub use received::Received;
 pub use watch::{LAST_APPLIED, Scope, observe_objects, observe_optional, observe_resources};
 pub(crate) use watch::{WATCH_SECONDS, watch_backoff};

@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::admission::{self, CertificateSource, Own, Trust, TrustGates};
-use crate::build::{CLUSTER_DOMAIN, Environment};
+use crate::build::{CLUSTER_DOMAIN, Environment, OPERATOR_IMAGE};
 use crate::client::Clients;
 use crate::controllers::{Caches, Dependencies, Engine};
 use crate::crd_check::check_crds;
@@ -68,6 +68,9 @@ pub struct RunArgs {
     /// DNS domain of the Kubernetes cluster
     #[arg(long, default_value = CLUSTER_DOMAIN)]
     cluster_domain: String,
+    /// Image of this operator, from which the pods of clusters copy the agent
+    #[arg(long, env = "AGENT_IMAGE", value_name = "IMAGE", default_value = OPERATOR_IMAGE)]
+    agent_image: String,
 }
 
 impl RunArgs {
@@ -206,6 +209,8 @@ fn dependencies(
                 .certificates
                 .certificate_lifetime
                 .unwrap_or(Environment::default().internal_lifetime),
+            agent_image: args.agent_image.clone(),
+            ..Environment::default()
         },
         topology: args.topology.connect(),
         server_clock: clients.server_clock(),

@@ -8,6 +8,7 @@
 
 pub mod proto;
 
+mod agent;
 mod access;
 mod client;
 mod consensus;

@@ -32,6 +32,8 @@ pub const UNIT: &str = "multigres.com/unit";
 pub const AWAITS_HANDOVER: &str = "multigres.com/awaits-handover";
 /// Label of pods and their workloads: `"true"` if their poolers have a role of their own, and need no password to log in.
 pub const POOLER_ROLE: &str = "multigres.com/pooler-role";
+/// Label of pods: the version of the agent that they run. Those of earlier releases lack it, and run scripts.
+pub const AGENT: &str = "multigres.com/agent";
 /// Name of the server of a shard's backups, on its pod and on the instances that use it.
 pub const REPOSITORY: &str = "multigres.com/repository";
 /// `true` on the pods of `readOnly` pools.

@@ -8,8 +8,8 @@ mod pruned;
 pub mod space;
 mod stored;
 pub mod survey;
-pub mod wal;
 
 pub use due::{DueRun, due, latest, next};
+pub use multigres_agent::wal;
 pub use pruned::obsolete;
 pub use stored::{Expiry, StoredBackup, abandoned, counted, expiry, kind, mark_damaged, mark_lost};

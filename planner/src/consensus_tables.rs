@@ -28,7 +28,7 @@ pub fn reconstruction(
 ) -> String {
     let name = |id: &PoolerId| escape_literal(&id.full_name());
     let (primary, cohort) = (name(primary), cohort.iter().map(name).collect::<Vec<_>>().join(", "));
-    // See `single.sh`.
+    // See `agent/src/start/single.rs`.
     let copies = if policy.is_single() { 0 } else { policy.copies() };
     let access = format!(
         "begin if exists (select from pg_catalog.pg_database where datname = pg_catalog.current_database() \

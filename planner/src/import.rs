@@ -3,6 +3,7 @@
 //! Its state is a [`Record`] in the new database: the comment of the role `multigres_import`. So it follows the data
 //! through failovers, restarts of the operator and the loss of the status, and a finished import is never repeated.
 
+pub use multigres_agent::settings::{Stage, Task};
 use multigres_crds::v1alpha1::{ImportFrom, ImportStatus, ImportStep};
 use postgres_protocol::escape::escape_literal;
 use serde::{Deserialize, Serialize};
@@ -77,40 +78,6 @@ impl Record {
 pub fn may_have_slot(wanted: Option<&ImportFrom>, status: &ImportStatus) -> bool {
     let is_starting = matches!(status.step, ImportStep::Checking | ImportStep::Copying);
     status.slot.is_some() || (is_starting && wanted.is_some_and(ImportFrom::is_logical))
-}
-
-/// The progress of an import.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Stage {
-    /// A dump is restored. After an interruption, the copy starts again.
-    #[default]
-    Copying,
-    /// The dump is complete.
-    Copied,
-    /// The subscription copies the tables.
-    Syncing,
-    /// The subscription has copied all tables, and applies changes.
-    Following,
-    /// The source may be fenced. The cutover can still be undone.
-    CuttingOver,
-    /// The copy has everything, and the source stays fenced.
-    Finishing,
-    /// The database belongs to its clients.
-    Imported,
-    /// The same, but the copy may be incomplete.
-    Abandoned,
-}
-
-/// The work of a Job.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
-#[strum(serialize_all = "lowercase")]
-pub enum Task {
-    /// Check the source and copy it. A logical import then follows it without end.
-    Copy,
-    /// Fence the source, and take over from it.
-    Cutover,
-    /// Remove the subscription, and everything that the import has added to the source.
-    Release,
 }
 
 /// The next step.

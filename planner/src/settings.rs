@@ -7,13 +7,12 @@ use postgres_protocol::escape::{escape_identifier, escape_literal};
 /// Name of the parameter that makes commits wait for a standby.
 pub const STANDBYS: &str = "synchronous_standby_names";
 /// The values that each instance gets with its data.
-const REQUIRED: [(&str, &str); 3] = [
+const REQUIRED: [(&str, &str); 2] = [
     ("archive_mode", "on"),
     (
         "archive_command",
         "pgbackrest --stanza=multigres --config=/data/pgbackrest/pgbackrest.conf archive-push %p",
     ),
-    ("restore_command", r#"sh /etc/pgctld/restore_wal.sh "%f" "%p""#),
 ];
 const ARCHIVE_TIMEOUT: (&str, &str) = ("archive_timeout", "5min");
 /// Beginnings of the names of parameters with which a crash, a failover or a restore can lose commits.
@@ -32,7 +31,7 @@ const GUARDED: [&str; 9] = [
 /// The parameters without which a consumer of changes can skip commits, if slots follow the primary.
 const OF_SLOTS: [&str; 3] = ["hot_standby_feedback", "sync_replication_slots", "synchronized_standby_slots"];
 
-/// Reloadable parameters with which no server or no session may start, and which `stored.sh` cannot try out.
+/// Reloadable parameters with which no server or no session may start, and which the agent cannot try out.
 const UNTRIED: [&str; 4] =
     ["local_preload_libraries", "log_directory", "log_filename", "session_preload_libraries"];
 
@@ -62,8 +61,8 @@ pub fn review(shard: &MultiShardSpec, stored: &StringMap, read_at_start: &[Strin
     for (name, value) in stored {
         let may_stop_start = read_at_start.contains(name) || UNTRIED.contains(&name.as_str());
         let is_expected = match name.as_str() {
-            // The pooler sets these back itself.
-            "primary_conninfo" => true,
+            // The pooler sets the first back itself, and the agent overrides the second at each start.
+            "primary_conninfo" | "restore_command" => true,
             STANDBYS => shard.wants_standbys(),
             "synchronous_commit" => value == "on",
             _ => {

@@ -1,19 +1,47 @@
-//! Objects whose pods an earlier release has built, while the upgrade of their cluster waits.
+//! Objects whose pods an earlier release has built, until the upgrade of their cluster has replaced these.
 
+use multigres_agent::IS_NEW_COPY;
+use multigres_agent::facts::{self, Facts};
+use multigres_planner::shell;
 use serde_json::Value;
 
-use crate::build::{compare, first_copy, renewed};
+use crate::build::{Keeps, renewed};
 
 /// The fields that stay. Claims still grow, but their StatefulSet is not created again, because it would lose its template.
 const KEPT: [&str; 3] = ["/spec/template", "/spec/volumeClaimTemplates", "/data"];
 const ANNOTATIONS: &str = "/spec/template/metadata/annotations";
 
-/// Scripts that begin with facts about the shard, up to their first comment. Outdated facts would let them discard data.
-const WITH_FACTS: [&str; 2] = [first_copy::FILE, compare::FILE];
+/// Returns the desired object with what the pods of the existing one run with.
+pub fn keep(keeps: Keeps, desired: Value, live: &Value) -> Value {
+    let mut kept = match keeps {
+        Keeps::Nothing => return desired,
+        Keeps::Scripts => with_scripts(desired.clone(), live),
+        Keeps::Pods => with_pods(&desired, live),
+    };
+    // These pods borrow the agent for the operator's calls.
+    if let Some(text) = desired["data"][facts::FILE].as_str() {
+        kept["data"][facts::FILE] = text.into();
+        for (key, variables) in serde_json::from_str(text).iter().flat_map(variables) {
+            if let Some((_, code)) = live["data"][key].as_str().and_then(|script| script.split_once("\n#")) {
+                let lines = variables.map(|(name, value)| format!("{name}={}\n", shell::quote(&value)));
+                kept["data"][key] = format!("{}#{code}", lines.concat()).into();
+            }
+        }
+    }
+    kept
+}
 
-/// Returns the desired object with what the pods of the existing one run with. Only the restarts that cannot wait for the
-/// upgrade get through, such as the one for a renewed certificate.
-pub fn keep_pods(desired: &Value, live: &Value) -> Value {
+fn with_scripts(mut desired: Value, live: &Value) -> Value {
+    if let Some(files) = desired["data"].as_object_mut() {
+        for (key, text) in live["data"].as_object().into_iter().flatten() {
+            files.entry(key).or_insert_with(|| text.clone());
+        }
+    }
+    desired
+}
+
+/// Only the restarts that cannot wait for the upgrade get through, such as the one for a renewed certificate.
+fn with_pods(desired: &Value, live: &Value) -> Value {
     let mut kept = desired.clone();
     for pointer in KEPT {
         if let Some((wanted, is)) = kept.pointer_mut(pointer).zip(live.pointer(pointer)) {
@@ -25,16 +53,30 @@ pub fn keep_pods(desired: &Value, live: &Value) -> Value {
             kept["spec"]["template"]["metadata"]["annotations"][name] = value.clone();
         }
     }
-    for key in WITH_FACTS {
-        if let Some(((facts, _), (_, code))) = split(desired, key).zip(split(live, key)) {
-            kept["data"][key] = format!("{facts}\n#{code}").into();
-        }
-    }
     kept
 }
 
-fn split<'o>(config_map: &'o Value, key: &str) -> Option<(&'o str, &'o str)> {
-    config_map["data"][key].as_str()?.split_once("\n#")
+/// The scripts that begin with facts about the shard, up to their first comment. Outdated facts would let them discard data.
+fn variables(facts: &Facts) -> [(&'static str, [(&'static str, String); 6]); 2] {
+    let text = |is_set: bool, text: &str| if is_set { text.to_owned() } else { String::new() };
+    let reached: Vec<_> = facts.reached.iter().map(|(pod, position)| format!("{pod}={}", position.0)).collect();
+    let of_copy = [
+        ("ADVICE", facts.advice.clone().unwrap_or_default()),
+        ("OTHERS_SERVE", text(facts.others_serve, "yes")),
+        ("HAD_BACKUP", text(facts.had_backup, "yes")),
+        ("RETAINED", facts.retained.join(" ")),
+        ("HAD_DATA", text(facts.had_data, "yes")),
+        ("REPLACEABLE", facts.replaceable.clone().unwrap_or_default()),
+    ];
+    let of_comparison = [
+        ("PEERS", facts.voters.join(" ")),
+        ("DATABASE", facts.database.clone()),
+        ("IS_NEW_COPY", IS_NEW_COPY.to_owned()),
+        ("TO_CATCH_UP", text(!facts.catches_up, "backup.ifExists: Restore")),
+        ("REQUEST", facts.request.clone().unwrap_or_default()),
+        ("REACHED", reached.join(" ")),
+    ];
+    [("copy_data.sh", of_copy), ("compare.sh", of_comparison)]
 }
 
 #[cfg(test)]

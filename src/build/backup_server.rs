@@ -8,26 +8,28 @@ use multigres_crds::resolve::default_values;
 use multigres_crds::v1alpha1::{MultiShardSpec, ResourceRequirements, ShardPool};
 
 use super::container::{container, port};
-use super::instance::parameters::CONFIGURATION_PATH;
 use super::instance::pgbackrest;
 use super::job::{annotations_of_others, apart};
 use super::object::{metadata, selector, service, service_port};
 use super::pod::{Pod, beside};
 use super::ports::{PGBACKREST, PGBACKREST_OF_POOLERS};
-use super::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION};
-use super::{Environment, Manifest, network_policy, volume};
+use super::volume::{BACKUP_PATH, BACKUPS};
+use super::{Environment, Manifest, agent, network_policy, volume};
 
 /// The containers, and their ports.
 pub const SERVERS: [(&str, i32); 2] = [("pgbackrest", PGBACKREST), ("for-poolers", PGBACKREST_OF_POOLERS)];
 /// The volume in which both have their locks.
 const RUN: (&str, &str) = ("run", "/run/repository");
 
-/// The NetworkPolicy, the Service and the Deployment. Empty unless the shard has such a pod.
-pub fn manifests(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> Vec<Manifest> {
+/// The NetworkPolicy, the Service and the Deployment. Empty unless the shard has such a pod. It runs the `other` images, or else
+/// those of the first pool.
+pub fn manifests(shard: &MultiShardSpec, namespace: &str, env: &Environment, other: Option<&[String; 2]>) -> Vec<Manifest> {
     let Some((name, pool)) = shard.backup_server().zip(shard.voting_pools().next()) else {
         return Vec::new();
     };
     let labels = Labels::of_repository(&shard.names(), &name);
+    let mut template = template(shard, pool, &labels, namespace, env, other.map_or(images(pool), <[_; 2]>::each_ref));
+    agent::install(&mut template, env.agent_image_of(&name));
     let metadata = metadata(name, namespace, labels.object(), &shard.pods.object_labels);
     let ports = SERVERS.map(|(name, port)| service_port(name, port, port)).into();
     let spec = DeploymentSpec {
@@ -35,7 +37,7 @@ pub fn manifests(shard: &MultiShardSpec, namespace: &str, env: &Environment) -> 
         selector: selector(labels.selector()),
         // Only one node can mount the volume.
         strategy: Some(DeploymentStrategy { type_: Some("Recreate".to_owned()), rolling_update: None }),
-        template: template(shard, pool, &labels, namespace, env),
+        template,
         ..DeploymentSpec::default()
     };
     let policy = network_policy::policy(metadata.clone(), &labels, &shard.cluster, &shard.pods, env);
@@ -49,13 +51,14 @@ pub fn images(pool: &ShardPool) -> [&String; 2] {
     [pool.pgctld_image.as_ref().unwrap_or(&pool.postgres.image), &pool.multi_pooler.image]
 }
 
-/// A pod for the nodes of a pool, with its images.
+/// A pod for the nodes of a pool.
 fn template(
     shard: &MultiShardSpec,
     pool: &ShardPool,
     labels: &Labels,
     namespace: &str,
     env: &Environment,
+    images: [&String; 2],
 ) -> PodTemplateSpec {
     // A quota may demand limits.
     let resources = ResourceRequirements {
@@ -63,13 +66,12 @@ fn template(
         ..default_values::exporter_resources()
     };
     let server = |((name, number), image): ((&str, i32), &String)| Container {
-        command: Some(vec!["sh".to_owned(), format!("{CONFIGURATION_PATH}/repository.sh")]),
+        command: Some(agent::command(&["repository"])),
         env: Some(pgbackrest::server_settings(number)),
         ports: Some(vec![port(name, number)]),
         volume_mounts: Some(vec![
             volume::mount(BACKUPS, BACKUP_PATH),
             volume::mount(RUN.0, RUN.1),
-            volume::mount_read_only(CONFIGURATION, CONFIGURATION_PATH),
             pgbackrest::certificate_mount(),
         ]),
         ..container(name, image, &resources)
@@ -85,11 +87,10 @@ fn template(
         custom_annotations: &annotations_of_others(pool),
         service_account: pool.service_account_name.as_ref(),
         sidecars: Vec::new(),
-        containers: SERVERS.into_iter().zip(images(pool)).map(server).collect(),
+        containers: SERVERS.into_iter().zip(images).map(server).collect(),
         volumes: vec![
             volume::claimed(BACKUPS, shard.backup_claim()),
             volume::memory(RUN.0, None),
-            volume::config_map(CONFIGURATION, shard.names().pg_hba()),
             pgbackrest::certificate_volume(shard, namespace, env),
         ],
         labels,

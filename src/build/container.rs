@@ -148,16 +148,6 @@ pub fn tcp_connect(port: i32) -> Probe {
     Probe { tcp_socket: Some(action), ..Probe::default() }
 }
 
-/// First words of a command line that puts the next word on the path, and runs the rest.
-pub const WITH_PATH: [&str; 3] = ["sh", "-c", r#"export PATH="$0:$PATH"; exec "$@""#];
-
-/// Lets the command of a container look for programs in this directory first.
-pub fn with_path(container: Container, directory: &str) -> Container {
-    let shell = WITH_PATH.into_iter().chain([directory]).map(str::to_owned);
-    let command = shell.chain(container.command.into_iter().flatten());
-    Container { command: Some(command.collect()), ..container }
-}
-
 /// Sets the interval of a readiness probe. It is short, so that changes are seen at once.
 pub fn with_readiness_interval(probe: Probe) -> Probe {
     Probe { period_seconds: Some(2), timeout_seconds: Some(2), ..probe }

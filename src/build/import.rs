@@ -3,83 +3,20 @@
 //! The Job is a client of both ends, with the programs of the new database's image. So the operator itself connects to no
 //! source, and reads none of its Secrets.
 
-use k8s_openapi::api::core::v1::{Container, EnvVar};
+use multigres_agent::settings::Import as Settings;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{ImportFrom, ImportVerification, MultiShard, MultiShardSpec, StringMap};
 use multigres_planner::import::{PATIENCE_SECONDS, Task};
 use multigres_planner::logins::{ACCESS, settings_of_superuser};
 
-use super::container::{env, literal};
+use super::container::env;
 use super::digest::digest;
 use super::instance::direct;
 use super::instance::pooler::{PASSWORD, PASSWORD_PATH};
 use super::job::{REQUEST, RETRIES, Work};
 use super::volume::DATA;
 use super::volume::PASSWORD_FILE;
-use super::{Environment, Manifest, Ownership, network_policy, volume};
-
-const SCRIPT: &str = concat!(
-    include_str!("../pod/jobs/steps.sh"),
-    include_str!("../pod/jobs/import/sessions.sh"),
-    include_str!("../pod/jobs/import/copy.sh"),
-    include_str!("../pod/jobs/import/restore.sh"),
-    include_str!("../pod/jobs/import/proof.sh"),
-    include_str!("../pod/jobs/import/follow.sh"),
-    include_str!("../pod/jobs/import/fence.sh"),
-    include_str!("../pod/jobs/import/cutover.sh"),
-    include_str!("../pod/jobs/import/main.sh")
-);
-
-macro_rules! sql_files {
-    ($($name:literal),*) => {
-        &[$(($name, include_str!(concat!("../pod/jobs/import/sql/", $name, ".sql")))),*]
-    };
-}
-/// Names and contents of the script's SQL. Each is a variable of its own.
-const SQL: &[(&str, &str)] = sql_files![
-    "advance_sequences",
-    "applying",
-    "cause",
-    "check",
-    "clear",
-    "copied",
-    "create_extensions",
-    "definitions",
-    "differences",
-    "disown",
-    "extensions",
-    "grant_access",
-    "health",
-    "keep_rights",
-    "keep_roles",
-    "locale",
-    "objects",
-    "omitted",
-    "prelude",
-    "privileged",
-    "profile",
-    "publish",
-    "read_rights",
-    "refresh",
-    "relations",
-    "restricted",
-    "resume",
-    "rights",
-    "schemas",
-    "sequences",
-    "set_path",
-    "settings",
-    "skipped",
-    "slot",
-    "sums",
-    "suspend",
-    "tables",
-    "transfer",
-    "ungroup",
-    "unpublishable"
-];
-/// Runs the script, and ends at once on SIGTERM. A shell would first wait for its current command.
-const INTERRUPTIBLE: &str = r#"trap 'exit 143' TERM; sh -c "$0" import "$1" & wait $!"#;
+use super::{Environment, Manifest, Ownership, agent, network_policy, volume};
 
 /// Name and path of the volume with the Secret of the source.
 const SOURCE: &str = "source";
@@ -101,14 +38,14 @@ pub struct Import<'a> {
 }
 
 impl Import<'_> {
-    /// Value of the label [`REQUEST`]. It leaves out the script, so that an upgrade of the operator interrupts no copy.
+    /// Value of the label [`REQUEST`]. It is the same in each release, so that an upgrade of the operator interrupts no copy.
     pub fn request(&self) -> String {
         if self.is_deleted() {
             return self.shard.uid_str().to_owned();
         }
         let image = self.shard.spec.pools.first().map(|pool| &pool.postgres.image);
         // This is plain data, so serialization cannot fail.
-        digest(&serde_json::to_string(&(<&str>::from(self.task), self.settings(), image)).unwrap_or_default())
+        digest(&serde_json::to_string(&(<&str>::from(self.task), identity(self.settings()), image)).unwrap_or_default())
     }
 
     /// The claim for a dump, if there is one.
@@ -118,7 +55,7 @@ impl Import<'_> {
     }
 
     /// The Job. None if the shard has no pool.
-    pub fn job(&self) -> Option<Manifest> {
+    pub fn job(&self, environment: &Environment) -> Option<Manifest> {
         let spec = &self.shard.spec;
         let mut work = self.work()?;
         work.labels = work.labels.with(REQUEST, &self.request());
@@ -140,19 +77,14 @@ impl Import<'_> {
             volume::mount_read_only(SOURCE, SOURCE_PATH),
             volume::mount_read_only(PASSWORD, PASSWORD_PATH),
         ];
-        let variables = self.variables().into_iter().map(|(name, value)| env(name, &literal(&value)));
-        let sql = SQL.iter().map(|(name, text)| env(&format!("SQL_{}", name.to_uppercase()), &literal(text)));
-        let container = Container {
-            args: Some(vec![literal(SCRIPT), <&str>::from(self.task).to_owned()]),
-            env: Some(variables.chain(sql).collect::<Vec<EnvVar>>()),
-            ..work.container("import", &["sh", "-c", INTERRUPTIBLE], mounts)
-        };
+        let variables = vec![agent::settings(&self.settings()), env("POSTGRES_PASSWORD_FILE", PASSWORD_FILE)];
+        let container = work.container("import", "import", variables, mounts);
         // A failed task would start again if its Job expired. But the Job of a deleted shard must end by itself: it has
         // no owner, because a deletion in the foreground would remove it at once.
         work.kept_seconds = self.is_deleted().then_some(30);
         work.deadline_seconds = self.is_deleted().then_some(i64::from(DELETION_SECONDS));
         let ownership = if self.is_deleted() { Ownership::Retained } else { Ownership::Controlled };
-        Some(Manifest { ownership, ..work.job(Vec::new(), container, volumes, None) })
+        Some(Manifest { ownership, ..work.job(Vec::new(), container, volumes, None, environment) })
     }
 
     fn is_deleted(&self) -> bool {
@@ -173,52 +105,49 @@ impl Import<'_> {
         Work::of(self.shard, self.shard.spec.names().import(), RETRIES)
     }
 
-    /// The variables of the script, without its SQL files.
-    fn variables(&self) -> Vec<(&'static str, String)> {
-        let fixed = [
-            ("POSTGRES_PASSWORD_FILE", PASSWORD_FILE.to_owned()),
-            ("PATIENCE", PATIENCE_SECONDS.to_string()),
-            ("ACCESS", ACCESS.to_owned()),
-            // The operator adds the shard's parameters later.
-            ("SETTINGS_OF_SUPERUSER", settings_of_superuser(&StringMap::new())),
-        ];
-        self.settings().into_iter().chain(fixed).collect()
-    }
-
-    /// The variables that depend on the specs.
-    fn settings(&self) -> Vec<(&'static str, String)> {
+    fn settings(&self) -> Settings {
         let (spec, from) = (&self.shard.spec, self.from);
         let roles = spec.database_record.iter().flat_map(|record| &record.roles);
-        let database = self.source.map(|source| &source.spec.database).or(from.database.as_ref());
-        let mut settings = vec![
-            ("REQUEST", serde_json::to_string(&from.request()).unwrap_or_default()),
-            ("METHOD", if from.is_logical() { "Logical" } else { "Dump" }.to_owned()),
-            ("CONVERTS", from.convert.unwrap_or(false).to_string()),
-            ("DATABASE", spec.database.clone()),
-            ("TARGET_HOSTS", direct::voters(self.shard).join(",")),
-            ("ROLES", roles.map(|role| role.name.as_str()).collect::<Vec<_>>().join(",")),
-            ("VOLUME_BYTES", smallest_volume(spec).to_string()),
-            ("SOURCE_DATABASE", database.cloned().unwrap_or_default()),
-        ];
-        if let Some(source) = self.source {
-            settings.extend([
-                ("SOURCE_HOSTS", direct::voters(source).join(",")),
-                ("SOURCE_USER", "postgres".to_owned()),
-            ]);
+        let slot = self.shard.status.as_ref().and_then(|status| status.import.as_ref()?.slot.clone());
+        Settings {
+            task: self.task,
+            request: serde_json::json!(from.request()),
+            is_logical: from.is_logical(),
+            converts: from.convert.unwrap_or(false),
+            checksums: from.verify != Some(ImportVerification::Counts),
+            accepts_changes: from.accept_changes == Some(true) && !from.is_logical(),
+            database: spec.database.clone(),
+            target_hosts: direct::voters(self.shard),
+            roles: roles.map(|role| role.name.clone()).collect(),
+            volume_bytes: smallest_volume(spec),
+            source_database: self.source.map(|source| &source.spec.database).or(from.database.as_ref()).cloned(),
+            source_hosts: self.source.map_or_default(direct::voters),
+            // The operator adds the shard's parameters later.
+            statements: format!("{ACCESS}; {}", settings_of_superuser(&StringMap::new())),
+            patience: PATIENCE_SECONDS,
+            last_slot: self.is_deleted().then(|| slot.unwrap_or_default()),
         }
-        // These are absent by default, so that the Jobs of earlier releases keep their digest.
-        if from.verify == Some(ImportVerification::Counts) {
-            settings.push(("CHECKSUMS", false.to_string()));
-        }
-        if from.accept_changes == Some(true) && !from.is_logical() {
-            settings.push(("ACCEPTS_CHANGES", true.to_string()));
-        }
-        if self.is_deleted() {
-            let slot = self.shard.status.as_ref().and_then(|status| status.import.as_ref()?.slot.clone());
-            settings.extend([("IS_DELETED", true.to_string()), ("LAST_SLOT", slot.unwrap_or_default())]);
-        }
-        settings
     }
+}
+
+/// The settings whose change needs another Job. Their digest is stored, so their names and their order stay.
+fn identity(settings: Settings) -> Vec<(&'static str, String)> {
+    let has_hosts = !settings.source_hosts.is_empty();
+    let all = [
+        ("REQUEST", Some(settings.request.to_string())),
+        ("METHOD", Some(if settings.is_logical { "Logical" } else { "Dump" }.to_owned())),
+        ("CONVERTS", Some(settings.converts.to_string())),
+        ("DATABASE", Some(settings.database)),
+        ("TARGET_HOSTS", Some(settings.target_hosts.join(","))),
+        ("ROLES", Some(settings.roles.join(","))),
+        ("VOLUME_BYTES", Some(settings.volume_bytes.to_string())),
+        ("SOURCE_DATABASE", Some(settings.source_database.unwrap_or_default())),
+        ("SOURCE_HOSTS", has_hosts.then(|| settings.source_hosts.join(","))),
+        ("SOURCE_USER", has_hosts.then(|| "postgres".to_owned())),
+        ("CHECKSUMS", (!settings.checksums).then(|| false.to_string())),
+        ("ACCEPTS_CHANGES", settings.accepts_changes.then(|| true.to_string())),
+    ];
+    all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 
 /// Size of the smallest data volume in bytes.
@@ -228,6 +157,3 @@ fn smallest_volume(shard: &MultiShardSpec) -> i64 {
         pools.filter_map(|pool| pool.data_volume_claim_template.resources.requests.storage.as_ref()?.bytes());
     sizes.min().unwrap_or(i64::MAX)
 }
-
-// Linux limits an argument to 128 KiB.
-const _: () = assert!(SCRIPT.len() < 128 * 1024);

@@ -1,13 +1,10 @@
-//! The pod of an instance, and the files of its ConfigMap. `pooler` puts the pod together, and `src/pod/README.md` has a
+//! The pod of an instance, and the files of its ConfigMap. `pooler` puts the pod together, and `agent/README.md` has a
 //! picture of it.
 
 pub mod bucket_check;
-pub mod bucket_mark;
-pub mod checks;
-pub mod compare;
 pub mod direct;
 pub mod entry;
-pub mod first_backup;
+pub mod facts;
 pub mod first_copy;
 pub mod hang;
 pub mod initdb;
@@ -20,7 +17,5 @@ pub mod pooler;
 pub mod pooler_role;
 pub mod recovery;
 pub mod reload;
-pub mod scripts;
-pub mod single;
 mod spare_keys;
 pub mod user_name;

@@ -4,9 +4,10 @@ use k8s_openapi::api::batch::v1::{
     Job, JobSpec, PodFailurePolicy, PodFailurePolicyOnExitCodesRequirement,
     PodFailurePolicyOnPodConditionsPattern, PodFailurePolicyRule,
 };
-use k8s_openapi::api::core::v1::{Container, PodAffinity, Volume, VolumeMount, WeightedPodAffinityTerm};
+use k8s_openapi::api::core::v1::{Container, EnvVar, PodAffinity, Volume, VolumeMount, WeightedPodAffinityTerm};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
+use multigres_agent::REFUSED;
 use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, Placement, ShardPool, StringMap};
 
@@ -15,15 +16,13 @@ use super::instance::{own_image, user_name};
 use super::object::metadata;
 use super::pod::{Pod, beside};
 use super::volume::{DATA, POOLER_DIR};
-use super::{Manifest, volume};
+use super::{Environment, Manifest, agent, volume};
 
 /// Label with a digest of the request that a restore or an import works on.
 pub const REQUEST: &str = "multigres.com/restore";
 /// Number of further attempts of a restore or an import, which take about ten minutes.
 pub(super) const RETRIES: i32 = 6;
 
-/// Exit code of the script if another attempt would fail in the same way.
-const REFUSED: i32 = 75;
 /// Time for which a finished Job is kept because of its log.
 const KEPT_SECONDS: i32 = 7 * 24 * 60 * 60;
 /// Prefix of annotations that end with the name of a container. API servers refuse pods without this container.
@@ -58,10 +57,11 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// A container with the image of PostgreSQL. It also mounts the volume [`DATA`].
-    pub fn container(&self, name: &str, command: &[&str], mounts: Vec<VolumeMount>) -> Container {
+    /// A container that runs a command of the agent in the image of PostgreSQL. It also mounts the volume [`DATA`].
+    pub fn container(&self, name: &str, command: &str, env: Vec<EnvVar>, mounts: Vec<VolumeMount>) -> Container {
         let container = Container {
-            command: Some(command.iter().map(|&word| word.to_owned()).collect()),
+            command: Some(agent::command(&[command])),
+            env: Some(env),
             volume_mounts: Some([vec![volume::mount(DATA, POOLER_DIR)], mounts].concat()),
             ..container(name, &self.pool.postgres.image, &self.pool.postgres.resources)
         };
@@ -92,6 +92,7 @@ impl<'a> Work<'a> {
         last: Container,
         mut volumes: Vec<Volume>,
         near: Option<&StringMap>,
+        env: &Environment,
     ) -> Manifest {
         volumes.extend(own_image::volume(self.pool));
         let annotations = annotations_of_others(self.pool);
@@ -114,6 +115,7 @@ impl<'a> Work<'a> {
         };
         let mut template = pod.template();
         user_name::add(&mut template, self.pool, &self.shard.spec.pods);
+        agent::install(&mut template, &env.agent_image);
         if let Some(spec) = &mut template.spec {
             // Keep a failed pod with its log, and continue in a new one.
             spec.restart_policy = Some("Never".to_owned());
@@ -166,7 +168,7 @@ fn prefer(affinity: &mut PodAffinity, labels: &StringMap) {
         .push(WeightedPodAffinityTerm { pod_affinity_term: beside(labels.clone()), weight: 100 });
 }
 
-/// Rules for failed pods. A pod that was removed from its node does not count as a failure. If the script refuses,
+/// Rules for failed pods. A pod that was removed from its node does not count as a failure. If the agent refuses,
 /// the Job fails without another attempt.
 fn failure_policy() -> PodFailurePolicy {
     let taken_off = PodFailurePolicyOnPodConditionsPattern {

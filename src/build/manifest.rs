@@ -22,11 +22,22 @@ pub struct Manifest {
     pub name: String,
     /// Ownership of the object by the child that it was built from.
     pub ownership: Ownership,
-    /// True if an existing object keeps what its pods run with: the pod template, or the files of a ConfigMap.
-    pub keeps_pods: bool,
+    /// What an existing object keeps for the pods of an earlier release.
+    pub keeps: Keeps,
     /// `apiVersion`, `kind`, `metadata` and content. No status, no owner references, no nulls. Copies share it,
     /// because each reconciliation copies all manifests and changes few.
     pub body: Arc<Value>,
+}
+
+/// What an existing object keeps for the pods of an earlier release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Keeps {
+    /// It gets all of the manifest.
+    Nothing,
+    /// A ConfigMap keeps the files that the manifest lacks.
+    Scripts,
+    /// A workload keeps its pod template, and a ConfigMap all files.
+    Pods,
 }
 
 /// Ownership of an object by the child that it was built from.
@@ -64,7 +75,7 @@ impl Manifest {
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             ownership: Ownership::Controlled,
-            keeps_pods: false,
+            keeps: Keeps::Nothing,
             resource,
             body,
         }
@@ -93,15 +104,6 @@ impl Manifest {
     pub fn request_at_least(&mut self, size: &Quantity) {
         if self.storage_request().and_then(quantity::parse) < size.value() {
             self.body_mut()["spec"]["resources"]["requests"]["storage"] = size.0.to_string().into();
-        }
-    }
-
-    /// Sets the images of the first containers of the pods.
-    pub fn set_images(&mut self, images: &[String]) {
-        let containers =
-            self.body_mut().pointer_mut("/spec/template/spec/containers").and_then(Value::as_array_mut);
-        for (container, image) in containers.into_iter().flatten().zip(images) {
-            container["image"] = image.as_str().into();
         }
     }
 

@@ -13,13 +13,11 @@ use super::object::{deployment, exposed, metadata, one_may_be_missing, service, 
 use super::observability::with_metrics;
 use super::pod::{Pod, add_keepalives, annotate, renewed, spread_each_template};
 use super::ports::{GATEWAY_GRPC, GATEWAY_HTTP, GATEWAY_POSTGRES, GATEWAY_REPLICA};
-use super::{Build, Environment, Manifest, internal_tls, network_policy, pre_stop, topology, volume};
+use super::{Build, Environment, Manifest, agent, internal_tls, network_policy, pre_stop, topology, volume};
 
 /// Name of the port for reads from standbys.
 pub const READS: &str = "postgres-ro";
 
-/// Runs a gateway, and keeps passwords out of its log.
-const ENTRY: &str = include_str!("../pod/template/gateway.sh");
 const TLS: &str = "tls";
 const TLS_PATH: &str = "/etc/multigres/tls";
 /// By default, a gateway holds statements for 10 s and once in a minute, and releases them one at a time.
@@ -58,16 +56,16 @@ impl Build for MultiCell {
             ))
         });
         let service = gateway_service(self, metadata, &labels);
-        policy.into_iter().chain(budget).chain([Manifest::new(&service), gateways(self)]).collect()
+        policy.into_iter().chain(budget).chain([Manifest::new(&service), gateways(self, env)]).collect()
     }
 
-    fn workloads(&self, _: &Environment) -> Vec<Manifest> {
-        vec![gateways(self)]
+    fn workloads(&self, env: &Environment) -> Vec<Manifest> {
+        vec![gateways(self, env)]
     }
 }
 
 /// The Deployment of the gateways.
-fn gateways(cell: &MultiCell) -> Manifest {
+fn gateways(cell: &MultiCell, env: &Environment) -> Manifest {
     let spec = &cell.spec;
     let labels = spec.labels();
     let mut template = pod(cell, &labels).template();
@@ -75,6 +73,7 @@ fn gateways(cell: &MultiCell) -> Manifest {
     {
         *grace += i64::from(drain_seconds(spec));
     }
+    agent::install(&mut template, env.agent_image_of(&spec.gateway_name()));
     add_keepalives(&mut template);
     spread_each_template(template.spec.get_or_insert_default());
     let certificate = cell.status.as_ref().and_then(|status| status.certificate.as_ref());
@@ -172,8 +171,7 @@ fn gateway(cell: &MultiCell) -> Container {
         hostname: "$(POD_IP)",
         args,
     };
-    let mut container = multigateway.container();
-    container.command.get_or_insert_default().splice(..0, ["sh", "-c", ENTRY, "gateway"].map(str::to_owned));
+    let mut container = agent::supervising(multigateway.container(), "gateway");
     let ports = container.ports.get_or_insert_default();
     ports.push(port("postgres", GATEWAY_POSTGRES));
     ports.extend(has_reads.then(|| port(READS, GATEWAY_REPLICA)));

@@ -1,18 +1,20 @@
 //! Builds the objects of a `MultiShard`: a StatefulSet of PostgreSQL instances for each pool, and the objects that
 //! the pools share.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Service, ServicePort};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
+use multigres_agent::wal::Position;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{AccessMode, MultiShard, MultiShardSpec, MultiShardStatus, ShardPool};
 
 use super::instance::pooler::{self, Pooler};
-use super::instance::{
-    bucket_check, compare, first_backup, first_copy, parameters, pg_hba, pooler_role, reload, scripts, single,
-};
+use super::instance::reload::{self, Configuration};
+use super::instance::{facts, pooler_role};
 use super::object::{
     POD_NAME, headless_service, metadata, one_may_be_missing, selector, service, service_port,
     with_not_ready_pods,
@@ -24,54 +26,73 @@ use super::{
     volume,
 };
 
+/// What a running operator knows about a shard, beyond its spec and its status. By default, that is nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ShardFacts {
+    /// The replicas of the pools that may not have those of the spec yet.
+    pub replicas: BTreeMap<String, i32>,
+    /// The number of instances that the disruption budget counts on, if it is not that of the spec.
+    pub budget: Option<i32>,
+    /// The pod to which the Service of the primary leads.
+    pub primary: Option<String>,
+    /// The configuration that stays until an instance has taken that of the spec.
+    pub configuration: Option<Configuration>,
+    /// The images of the backup volume's server, while the instances differ in theirs.
+    pub server_images: Option<[String; 2]>,
+    /// The pods whose volumes are older than the shard.
+    pub retained: Vec<String>,
+    /// True if one of these volumes has served.
+    pub has_retained_data: bool,
+    /// The pod whose data the shard can do without.
+    pub replaceable: Option<String>,
+    /// The WAL that the data of each absent pod has, unless it was rolled back.
+    pub reached: BTreeMap<String, Position>,
+    /// The name of the cluster in the marks of a bucket.
+    pub owner: Option<String>,
+}
+
+/// All objects of a shard except its Jobs, in the order in which they must be applied.
+pub fn shard_objects(resource: &MultiShard, env: &Environment, known: &ShardFacts) -> Vec<Manifest> {
+    let (spec, shard) = (&resource.spec, ShardBuilder::of(resource));
+    let metadata = shard.metadata(shard.names().name());
+    let (labels, cluster, pods) = (&shard.labels, &spec.cluster, &spec.pods);
+    let policy = if spec.has_direct_access() {
+        network_policy::clients_policy(metadata.clone(), labels, cluster, pods, env, vec![POSTGRES])
+    } else {
+        network_policy::policy(metadata.clone(), labels, cluster, pods, env)
+    };
+    let mut manifests: Vec<Manifest> = policy.into_iter().collect();
+    manifests.push(Manifest::new(&shard.configuration(resource, env, known)));
+    manifests.extend(shard_map::config_map(resource));
+    manifests.extend(shard.backup_volume());
+    manifests.extend(backup_server::manifests(spec, &shard.namespace, env, known.server_images.as_ref()));
+    // All pools have one budget, because two budgets for the same pod block every eviction.
+    let instances = known.budget.unwrap_or_else(|| spec.pools.iter().map(|pool| pool.replicas).sum());
+    manifests.push(Manifest::new(&one_may_be_missing(metadata, labels.selector(), instances)));
+    if spec.is_direct() {
+        manifests.extend([routes::primary(resource, known.primary.as_deref()), routes::standbys(resource)]);
+    }
+    for pool in &spec.pools {
+        let replicas = known.replicas.get(&pool.name).copied().unwrap_or(pool.replicas);
+        let pool = PoolBuilder::of(&shard, pool);
+        manifests.push(Manifest::new(&pool.service()));
+        manifests.extend(pool.instance_services());
+        manifests.push(Manifest::new(&pool.stateful_set(env, replicas)));
+    }
+    manifests
+}
+
 impl Build for MultiShard {
     fn build(&self, env: &Environment) -> Vec<Manifest> {
-        let shard = ShardBuilder::of(self);
-        let instances = self.spec.pools.iter().map(|pool| pool.replicas).sum();
-        let metadata = shard.metadata(shard.names().name());
-        let (cluster, pods) = (&self.spec.cluster, &self.spec.pods);
-        let policy = if self.spec.has_direct_access() {
-            network_policy::clients_policy(metadata, &shard.labels, cluster, pods, env, vec![POSTGRES])
-        } else {
-            network_policy::policy(metadata, &shard.labels, cluster, pods, env)
-        };
-        let mut manifests: Vec<Manifest> = policy.into_iter().collect();
-        manifests.push(Manifest::new(&shard.configuration(env)));
-        manifests.extend(shard_map::config_map(self));
-        manifests.extend(shard.backup_volume());
-        manifests.extend(backup_server::manifests(&self.spec, &shard.namespace, env));
-        manifests.push(disruption_budget(self, instances));
-        if self.spec.is_direct() {
-            manifests.extend([routes::primary(self, None), routes::standbys(self)]);
-        }
-        for pool in &self.spec.pools {
-            let pool = PoolBuilder::of(&shard, pool);
-            manifests.push(Manifest::new(&pool.service()));
-            manifests.extend(pool.instance_services());
-            manifests.push(Manifest::new(&pool.stateful_set(env)));
-        }
-        manifests
+        shard_objects(self, env, &ShardFacts::default())
     }
 
     fn workloads(&self, env: &Environment) -> Vec<Manifest> {
         let shard = ShardBuilder::of(self);
-        let sets = self
-            .spec
-            .pools
-            .iter()
-            .map(|pool| Manifest::new(&PoolBuilder::of(&shard, pool).stateful_set(env)));
-        let server = backup_server::manifests(&self.spec, &shard.namespace, env).pop();
-        sets.chain(shard.backup_volume()).chain(server).collect()
+        let set = |pool| Manifest::new(&PoolBuilder::of(&shard, pool).stateful_set(env, pool.replicas));
+        let server = backup_server::manifests(&self.spec, &shard.namespace, env, None).pop();
+        self.spec.pools.iter().map(set).chain(shard.backup_volume()).chain(server).collect()
     }
-}
-
-/// The disruption budget, which allows one of `instances` to be missing. There is one for all pools of the shard,
-/// because two budgets for the same pod block every eviction. While a pool shrinks, `instances` includes those that
-/// still exist.
-pub fn disruption_budget(shard: &MultiShard, instances: i32) -> Manifest {
-    let shard = ShardBuilder::of(shard);
-    let metadata = shard.metadata(shard.names().name());
-    Manifest::new(&one_may_be_missing(metadata, shard.labels.selector(), instances))
 }
 
 fn ports() -> Vec<ServicePort> {
@@ -118,20 +139,16 @@ impl<'a> ShardBuilder<'a> {
         metadata(name, &self.namespace, self.labels.object(), &self.spec.pods.object_labels)
     }
 
-    /// The configuration of PostgreSQL.
-    fn configuration(&self, env: &Environment) -> ConfigMap {
-        let files = [(pooler::PG_HBA_FILE, pooler::PG_HBA), first_backup::FILE].iter().chain(scripts::FILES);
-        let files = files
-            .map(|&(name, text)| (name, text.to_owned()))
-            .chain(parameters::files(reload::Configuration::of(self.spec).parameters))
-            .chain(pg_hba::file(self.spec))
-            .chain(bucket_check::file(self.spec, self.status))
-            .chain(single::file(self.spec, self.status))
-            .chain([
-                pooler_role::file(),
-                compare::file(self.spec, &self.namespace, env),
-                first_copy::file(self.spec, self.status),
-            ]);
+    /// The configuration of PostgreSQL, and the facts for the agents.
+    fn configuration(&self, shard: &MultiShard, env: &Environment, known: &ShardFacts) -> ConfigMap {
+        // This is plain data, so serialization cannot fail.
+        let facts = serde_json::to_string_pretty(&facts::of(shard, env, known)).unwrap_or_default();
+        let files = reload::files(known.configuration.clone().unwrap_or_else(|| reload::wanted(self.spec)));
+        let files = files.into_iter().chain([
+            (pooler::PG_HBA_FILE, pooler::PG_HBA.to_owned()),
+            pooler_role::file(),
+            (multigres_agent::facts::FILE, facts),
+        ]);
         ConfigMap {
             metadata: self.metadata(self.names().pg_hba()),
             data: Some(files.map(|(name, text)| (name.to_owned(), text)).collect()),
@@ -198,7 +215,7 @@ impl<'a> PoolBuilder<'a> {
         })
     }
 
-    fn stateful_set(&self, env: &Environment) -> StatefulSet {
+    fn stateful_set(&self, env: &Environment, replicas: i32) -> StatefulSet {
         let (shard, names) = (self.shard.spec, self.shard.names());
         let claim = ObjectMeta {
             name: Some(volume::DATA.to_owned()),
@@ -235,7 +252,7 @@ impl<'a> PoolBuilder<'a> {
         StatefulSet {
             metadata: self.metadata(names.pool(&self.spec.name)),
             spec: Some(StatefulSetSpec {
-                replicas: Some(self.spec.replicas),
+                replicas: Some(replicas),
                 selector: selector(self.identity.selector()),
                 service_name: Some(names.pool_headless(&self.spec.name)),
                 // An instance becomes ready only after a quorum of instances has created and restored the first

@@ -98,7 +98,7 @@ pub fn pod_monitor(cluster: &MultigresCluster) -> Option<Manifest> {
         namespace,
         name,
         ownership: Ownership::Controlled,
-        keeps_pods: false,
+        keeps: super::Keeps::Nothing,
         body: body.into(),
     })
 }

@@ -14,6 +14,11 @@ use super::object::{selector, unless_empty};
 /// Annotation with the time at which the user last requested new pods.
 pub const RESTARTED_AT: &str = "multigres.com/restarted-at";
 
+/// The value of [`RESTARTED_AT`].
+pub fn restart_time(settings: &PodSettings) -> Option<String> {
+    Some(settings.restarted_at.as_ref()?.0.strftime("%Y-%m-%dT%H:%M:%SZ").to_string())
+}
+
 /// Annotations for changes to Secrets that pods read only when they start. Each is absent until its Secret changes
 /// for the first time, so that no pod restarts only because of the annotation.
 pub mod renewed {
@@ -93,9 +98,7 @@ impl Pod<'_> {
 
     fn metadata(&self) -> ObjectMeta {
         let mut annotations = self.custom_annotations.clone();
-        if let Some(time) = &self.settings.restarted_at {
-            annotations.insert(RESTARTED_AT.to_owned(), time.0.strftime("%Y-%m-%dT%H:%M:%SZ").to_string());
-        }
+        annotations.extend(restart_time(self.settings).map(|time| (RESTARTED_AT.to_owned(), time)));
         let mut custom = self.settings.object_labels.clone();
         custom.extend(self.custom_labels.clone());
         let mut labels = self.labels.pod(&custom);

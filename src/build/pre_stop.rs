@@ -2,9 +2,7 @@
 
 use k8s_openapi::api::core::v1::{ExecAction, Lifecycle, LifecycleHandler, SleepAction};
 
-const CONNECTED: &str = include_str!("../pod/template/connected.sh");
-const DRAIN: &str = include_str!("../pod/template/drain.sh");
-const AWAIT_HANDOVER: &str = include_str!("../pod/template/await_handover.sh");
+use super::agent;
 
 /// Seconds for which a terminating gateway still accepts connections, until its address is removed from the Service.
 const DEREGISTRATION_SECONDS: i64 = 5;
@@ -17,18 +15,18 @@ pub fn gateway(ports: &[i32], seconds: i32) -> Lifecycle {
         let sleep = Some(SleepAction { seconds: DEREGISTRATION_SECONDS });
         return before_stop(LifecycleHandler { sleep, ..LifecycleHandler::default() });
     }
-    script("drain", DRAIN, ports, [DEREGISTRATION_SECONDS.to_string(), seconds.to_string()])
+    let numbers = [DEREGISTRATION_SECONDS, seconds.into()].into_iter();
+    of_agent("drain", numbers.chain(ports.iter().map(|&port| port.into())))
 }
 
 /// Lets the pooler of a primary wait for a handover. That of a standby ends at once if it has a primary.
-pub fn pooler(port: i32, data: &str) -> Lifecycle {
-    script("await-handover", AWAIT_HANDOVER, &[port], [data.to_owned(), HANDOVER_SECONDS.to_string()])
+pub fn pooler() -> Lifecycle {
+    of_agent("await-handover", [HANDOVER_SECONDS].into_iter())
 }
 
-fn script(name: &str, text: &str, ports: &[i32], arguments: [String; 2]) -> Lifecycle {
-    let ports: Vec<String> = ports.iter().map(|port| format!("{port:04X}")).collect();
-    let command = ["sh", "-c", &[CONNECTED, text].concat(), name, &ports.join("|")].map(str::to_owned);
-    let exec = Some(ExecAction { command: Some(command.into_iter().chain(arguments).collect()) });
+fn of_agent(hook: &str, numbers: impl Iterator<Item = i64>) -> Lifecycle {
+    let command = agent::command(&[hook]).into_iter().chain(numbers.map(|number| number.to_string()));
+    let exec = Some(ExecAction { command: Some(command.collect()) });
     before_stop(LifecycleHandler { exec, ..LifecycleHandler::default() })
 }
 

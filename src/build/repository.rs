@@ -192,7 +192,7 @@ impl Repository {
 }
 
 /// The server of a bucket.
-pub(super) fn endpoint(s3: &S3Backup) -> String {
+pub fn endpoint(s3: &S3Backup) -> String {
     s3.endpoint.clone().unwrap_or_else(|| format!("s3.{}.amazonaws.com", s3.region))
 }
 

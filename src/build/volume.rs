@@ -36,7 +36,6 @@ pub const CONFIGURATION: &str = "pg-hba";
 
 /// Files of Secrets are readable for the user and the group of the pod.
 const SECRET_MODE: i32 = 0o440;
-const EXECUTABLE_MODE: i32 = 0o555;
 
 /// All keys of a Secret as files.
 pub fn secret(name: &str, secret: &str) -> Volume {
@@ -93,27 +92,6 @@ fn secret_source(name: &str, source: SecretVolumeSource) -> Volume {
 /// All keys of a ConfigMap as files.
 pub fn config_map(name: &str, config_map: String) -> Volume {
     let source = ConfigMapVolumeSource { name: config_map, ..ConfigMapVolumeSource::default() };
-    Volume { name: name.to_owned(), config_map: Some(source), ..Volume::default() }
-}
-
-/// All keys of a ConfigMap as files that can be executed.
-pub fn executable_config_map(name: &str, config_map: String) -> Volume {
-    let source = ConfigMapVolumeSource {
-        name: config_map,
-        default_mode: Some(EXECUTABLE_MODE),
-        ..ConfigMapVolumeSource::default()
-    };
-    Volume { name: name.to_owned(), config_map: Some(source), ..Volume::default() }
-}
-
-/// One key of a ConfigMap as a program, which is absent while the key is.
-pub fn optional_program(name: &str, config_map: String, key: &str, program: &str) -> Volume {
-    let source = ConfigMapVolumeSource {
-        name: config_map,
-        default_mode: Some(EXECUTABLE_MODE),
-        items: Some(vec![KeyToPath { key: key.to_owned(), path: program.to_owned(), mode: None }]),
-        optional: Some(true),
-    };
     Volume { name: name.to_owned(), config_map: Some(source), ..Volume::default() }
 }
 

@@ -31,6 +31,9 @@ pub struct Args {
     /// Namespace of the operator, for the network policies
     #[arg(long, value_name = "NAMESPACE", default_value = crate::install::NAMESPACE)]
     operator_namespace: String,
+    /// Image of the operator, from which pods copy the agent
+    #[arg(long, value_name = "IMAGE", default_value = build::OPERATOR_IMAGE)]
+    agent_image: String,
 }
 
 /// Prints children and workloads in a form that `kubectl apply` accepts. Prints nothing for an invalid manifest.
@@ -38,6 +41,7 @@ pub fn run(args: &Args) -> Exit {
     let environment = Environment {
         cluster_domain: args.cluster_domain.clone(),
         operator_namespace: args.operator_namespace.clone(),
+        agent_image: args.agent_image.clone(),
         ..Environment::default()
     };
     let input = documents::read(&args.files).in_namespace(&args.namespace);

@@ -2,6 +2,7 @@
 
 pub mod certificate_in_use;
 pub mod certificates;
+pub mod agent;
 pub mod closed;
 pub mod finalizer;
 pub mod lost_volumes;
@@ -42,6 +43,7 @@ use self::topology::credentials::{CredentialSecrets, UserSecrets};
 use super::runtime::context::{self, Layer};
 use crate::build::{Build, Manifest};
 use crate::memory::{Memories, PerObject};
+use crate::observe::{ObjectKey, Observed};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
 use crate::topology::{Access, Error as TopologyError, RecordWrite};
 
@@ -93,7 +95,12 @@ pub trait Child:
 
     /// The objects that the child asks for.
     fn manifests(&self, cx: &Context) -> Vec<Manifest> {
-        self.build(&cx.environment)
+        self.build(&agent::environment(self, cx))
+    }
+
+    /// The pods of PostgreSQL, if the child is a shard.
+    fn instances(&self, _cx: &Context) -> Vec<(ObjectKey, Observed)> {
+        Vec::new()
     }
 
     /// Observes the child, applies its objects, and takes its next step.

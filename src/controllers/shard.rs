@@ -20,6 +20,8 @@ mod volumes;
 use std::sync::Arc;
 use std::time::Duration;
 
+use multigres_crds::kind::StoredObject;
+use multigres_crds::labels::Labels;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus, TopologyReference};
 use multigres_planner::shard::{Action, Activity, decide};
 
@@ -27,7 +29,7 @@ use self::clients::routes;
 use self::instances::{act, first_standbys, joined, primary};
 pub use self::memory::Memory;
 use super::child::{self, Child, ContextWith, Pass, Report, StatusParts, own_fields, topology};
-use crate::observe::Change;
+use crate::observe::{Change, ObjectKey, Observed};
 use crate::status::{Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
 
@@ -40,6 +42,10 @@ impl Child for MultiShard {
         first_standbys::as_it_runs(child::volumes::with_newest_claim(self, cx))
     }
 
+    fn instances(&self, cx: &child::Context) -> Vec<(ObjectKey, Observed)> {
+        cx.objects.labeled(self.namespace_str(), "Pod", &Labels::of_shard(&self.spec.names()).selector())
+    }
+
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {
         let mut seen = observe::observe(self, cx, pass.built).await;
         let mut decision = cx.memory.with(self, |known| decide(&mut seen.state, &mut known.planner));
@@ -50,7 +56,7 @@ impl Child for MultiShard {
         // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
         let is_planned = decision.action.as_ref().is_some_and(Action::is_planned);
         let has_repaired = !is_planned && act::attempt(self, cx, pass, &mut seen, &decision).await;
-        let (restore, import) = objects::apply(self, cx, pass, &seen, &decision).await;
+        let (restore, import) = objects::apply(self, cx, pass, &mut seen, &decision).await;
         pass.result.troubles.extend(routes::follow(self, cx, &seen, import.as_ref()).await);
         import::guard_slot(self, cx, import.as_ref()).await;
         // The inspection notes the poolers' role on each volume. The next pod of an instance needs that note.

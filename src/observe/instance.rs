@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::autoscalers::Autoscalers;
 use super::placement::PodPlacement;
-use crate::build::{CHECK_INITDB, ROOT_FLAG, internal_tls, renewed};
+use crate::build::{CHECK_INITDB, ROOT_FLAG, agent, internal_tls, renewed};
 
 /// The containers that serve: the first one runs PostgreSQL, and clients and standbys connect through the second.
 /// Other containers, such as an exporter or an injected sidecar, may fail without affecting clients.
@@ -20,6 +20,9 @@ const PREPARING: [&str; 3] = ["install-pgctld", "check-image", CHECK_INITDB];
 const CHECK_BUCKET: &str = "check-bucket";
 /// The init container that copies the data of a new instance.
 pub const COPY_DATA: &str = "copy-data";
+
+/// The reasons for which a container waits without its image.
+pub const NO_IMAGE: [&str; 4] = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"];
 
 /// The label in which a StatefulSet stores the name of each pod.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -56,6 +59,8 @@ pub struct Instance {
     pub is_plain: bool,
     /// True while the container [`COPY_DATA`] runs.
     pub is_copying: bool,
+    /// True if its node cannot pull the image with the agent.
+    pub lacks_agent_image: bool,
     /// The check that keeps the pod from starting.
     pub failed_check: Option<FailedCheck>,
     /// What it asks of autoscalers.
@@ -105,6 +110,9 @@ impl Instance {
             has_own_name_label: has_own_name_label(pod),
             placement: PodPlacement::project(pod),
             is_copying: init_containers(pod).any(is_copying),
+            lacks_agent_image: init_containers(pod).any(|it| {
+                it["name"] == agent::INSTALL && NO_IMAGE.iter().any(|why| it["state"]["waiting"]["reason"] == *why)
+            }),
             failed_check: failed_check(pod, &images),
             images,
             edited: edited(pod),

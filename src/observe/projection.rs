@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use super::instance::Instance;
 use super::job;
+use crate::build::{RESTARTED_AT, agent};
 
 /// The annotation by which Kubernetes numbers the templates of a Deployment.
 const TEMPLATE_NUMBER: &str = "deployment.kubernetes.io/revision";
@@ -36,6 +37,8 @@ pub struct Observed {
     pub workload: Workload,
     /// For a pod, the revision of its template. For a StatefulSet, the revision of its current template.
     pub revision: Option<String>,
+    /// The agent of a pod, or of the pods of a workload.
+    pub agent: Option<Box<Agent>>,
     /// Details of a pod.
     pub instance: Option<Box<Instance>>,
     /// Progress of a Job.
@@ -48,6 +51,17 @@ pub struct Observed {
     pub data_owner: Option<Box<str>>,
     /// Digest of the status, if the operator writes it. A cluster's status contains that of its children.
     pub status_digest: u64,
+}
+
+/// The origin of a pod's agent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Agent {
+    /// Its version.
+    pub version: u32,
+    /// The image that has it.
+    pub image: String,
+    /// The last restart that the user had asked for.
+    pub restarted_at: Option<String>,
 }
 
 /// A controller, as in an owner reference.
@@ -127,6 +141,7 @@ impl Observed {
             deleting: metadata.get("deletionTimestamp").is_some(),
             workload: workload(object),
             revision: revision(object),
+            agent: agent(object).map(Box::new),
             instance: (object["kind"] == "Pod").then(|| Box::new(Instance::project(object))),
             job: (object["kind"] == "Job").then(|| Box::new(job::project(object))),
             claim: (object["kind"] == "PersistentVolumeClaim").then(|| Box::new(claim(object))),
@@ -240,6 +255,16 @@ fn workload(object: &Value) -> Workload {
         updated: number(status.get("updatedReplicas")).unwrap_or(0),
         existing: number(status.get("replicas")).unwrap_or(0),
     }
+}
+
+fn agent(object: &Value) -> Option<Agent> {
+    let metadata = &object["spec"].get("template").unwrap_or(object)["metadata"];
+    let annotation = |name: &str| metadata["annotations"][name].as_str().map(str::to_owned);
+    Some(Agent {
+        version: metadata["labels"][labels::AGENT].as_str()?.parse().ok()?,
+        image: annotation(agent::IMAGE)?,
+        restarted_at: annotation(RESTARTED_AT),
+    })
 }
 
 fn revision(object: &Value) -> Option<String> {

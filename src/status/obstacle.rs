@@ -14,6 +14,9 @@ use multigres_webhooks::knowledge::lookup::Claim;
 use super::Trouble;
 use crate::build::data_claim_name;
 
+use crate::build::agent;
+use crate::observe::NO_IMAGE;
+
 /// Longest text of Kubernetes that is quoted, in characters.
 const LONGEST_CAUSE: usize = 600;
 
@@ -116,11 +119,12 @@ pub fn of_pod(pod: &Pod, events: &[Event]) -> Option<Obstacle> {
         return Some(Obstacle::new(since, &problem, cause, &scheduling_remedy(pod, cause)).passing());
     }
     let problem = format!("Pod {name} cannot start");
-    let of_container = waiting(pod).find_map(|waiting| {
+    let of_container = waiting(pod).find_map(|(container, waiting)| {
         let remedy = match waiting.reason.as_deref()? {
-            "ErrImagePull" | "ImagePullBackOff" | "InvalidImageName" | "ErrImageNeverPull" => {
-                "Correct the image in the spec, or set imagePullSecrets"
+            reason if NO_IMAGE.contains(&reason) && container == agent::INSTALL => {
+                "Pods copy a program from the operator's image. Name a Secret for its registry in imagePullSecrets of the cluster"
             }
+            reason if NO_IMAGE.contains(&reason) => "Correct the image in the spec, or set imagePullSecrets",
             "CreateContainerConfigError" => "Provide what the container needs",
             _ => return None,
         };
@@ -190,10 +194,10 @@ pub fn shares_a_node(pod: &Pod) -> bool {
     selectors.any(|selector| selector.contains_key(labels::SHARD))
 }
 
-fn waiting(pod: &Pod) -> impl Iterator<Item = &ContainerStateWaiting> {
+fn waiting(pod: &Pod) -> impl Iterator<Item = (&str, &ContainerStateWaiting)> {
     let lists =
         pod.status.iter().flat_map(|status| [&status.init_container_statuses, &status.container_statuses]);
-    lists.flatten().flatten().filter_map(|container| container.state.as_ref()?.waiting.as_ref())
+    lists.flatten().flatten().filter_map(|it| Some((it.name.as_str(), it.state.as_ref()?.waiting.as_ref()?)))
 }
 
 fn is_warning(event: &Event) -> bool {

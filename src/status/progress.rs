@@ -1,19 +1,15 @@
-//! The progress of a copy, from the lines that `src/pod/live/progress.sh` prints, and as a bar.
+//! The progress of a copy, in a status and as a bar.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::SignedDuration;
+use multigres_agent::reports::Progress;
 use multigres_crds::v1alpha1::{CopyProgress, ImportStatus};
 
-use crate::fields::values;
-
-/// The last progress in an output.
-pub fn read(output: &str, time: Time) -> Option<CopyProgress> {
-    let line = values(output, "progress").next_back()?;
-    let mut numbers = line.split(' ').map(|word| word.parse::<i64>().ok().filter(|number| *number >= 0));
-    let (bytes, total_bytes, seconds) = (numbers.next()??, numbers.next()??, numbers.next()??);
+/// The progress in a status.
+pub fn at(Progress { bytes, total: total_bytes, seconds }: Progress, time: Time) -> CopyProgress {
     let bytes_per_second = bytes / seconds.max(1);
     let seconds_left = (total_bytes - bytes).max(0).checked_div(bytes_per_second);
-    Some(CopyProgress { time, bytes, total_bytes, bytes_per_second, seconds_left })
+    CopyProgress { time, bytes, total_bytes, bytes_per_second, seconds_left }
 }
 
 /// One line for a terminal.

@@ -1,9 +1,6 @@
-//! The result of the Job that looks for a shard's own backups, from the message that `src/pod/jobs/recovery.sh` leaves.
+//! The result of the Job that looks for a shard's own backups, from the message that its agent leaves.
 
-use crate::build::restore::NO_BACKUPS;
-use crate::fields::values;
-
-const NEEDS_BYTES: &str = "needs-bytes";
+use multigres_agent::reports::{NEEDS_BYTES, NO_BACKUPS};
 
 /// The fields of a Job's message, and the rest.
 #[derive(Debug, PartialEq, Eq)]
@@ -19,8 +16,8 @@ pub struct Outcome {
 impl Outcome {
     /// Reads a termination message.
     pub fn read(message: &str) -> Self {
-        let needed = values(message, NEEDS_BYTES).find_map(|bytes| bytes.parse::<i64>().ok());
-        let is_text = |line: &&str| values(line, NEEDS_BYTES).next().is_none();
+        let needed = message.lines().find_map(|line| line.strip_prefix(NEEDS_BYTES)?.parse::<i64>().ok());
+        let is_text = |line: &&str| !line.starts_with(NEEDS_BYTES);
         Self {
             text: message.lines().filter(is_text).collect::<Vec<_>>().join("\n"),
             is_empty: message == NO_BACKUPS,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use multigres_agent::reports::Space;
 use multigres_crds::v1alpha1::{VOLUME_FILLING, VolumeUse};
 use multigres_planner::Reason;
 
@@ -30,10 +31,8 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Reads the output of `stat -f -c '%S %b %f %a'`.
-    pub fn read(line: &str) -> Option<Self> {
-        let numbers: Vec<i64> = line.split(' ').map(|word| word.parse().ok()).collect::<Option<_>>()?;
-        let [block, all, free, available] = numbers[..] else { return None };
+    /// None if the numbers make no sense.
+    pub fn of(Space { block, all, free, available }: Space) -> Option<Self> {
         let used = all.checked_sub(free)?.checked_mul(block)?;
         let size = used.checked_add(available.checked_mul(block)?)?;
         (0..=size).contains(&used).then_some(Self { size, used, ..Self::default() }).filter(|_| size > 0)
@@ -104,7 +103,7 @@ mod tests {
     use super::*;
 
     fn usage(used: i64, size: i64) -> Usage {
-        Usage::read(&format!("{MEBIBYTE} {} {} {}", size + 50, size + 50 - used, size - used)).unwrap()
+        Usage::of(Space { block: MEBIBYTE, all: size + 50, free: size + 50 - used, available: size - used }).unwrap()
     }
 
     #[test]
@@ -121,7 +120,7 @@ mod tests {
             assert_eq!(next, expected.map(|size| size * MEBIBYTE), "{used} of {size} in {capacity}");
         }
         for line in ["", "4096 0 0 0", "4096 1 2 0", "4096 9223372036854775807 0 0", "a b c d"] {
-            assert_eq!(Usage::read(line), None, "{line}");
+            assert_eq!(Space::parse(line).and_then(Usage::of), None, "{line}");
         }
     }
 

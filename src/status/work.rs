@@ -1,64 +1,39 @@
-//! The long step of an instance, from the lines that `src/pod/live/work.sh` prints to the log of its container.
+//! The long step of an instance, from the reports in the log of its container.
+
+use multigres_agent::reports::{Advance, Report, Space, Step};
 
 use super::progress::size;
-use crate::fields::values;
 
-/// PostgreSQL's lines begin with another word, so no client can write this one.
-const PREFIX: &str = "multigres:";
-
-/// A step that has not ended.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
-    what: &'static str,
-    /// Its beginning, in seconds since 1970.
-    pub began: i64,
-    /// The second of its last progress.
-    pub advanced: i64,
-    bytes: i64,
-    total: i64,
+/// The newest step in a log, unless it has ended.
+pub fn step(log: &str) -> Option<Advance> {
+    let steps = Report::all(log).filter_map(|it| if let Report::Advance(step) = it { Some(step) } else { None });
+    let step = steps.max_by_key(|step| (step.began, step.advanced))?;
+    Report::all(log).all(|report| report != Report::Ended(step.began)).then_some(step)
 }
 
-impl Step {
-    /// The newest one in a log.
-    pub fn read(log: &str) -> Option<Self> {
-        let step =
-            values(log, PREFIX).filter_map(Self::parse).max_by_key(|step| (step.began, step.advanced))?;
-        let end = format!("ended {}", step.began);
-        values(log, PREFIX).all(|line| line != end).then_some(step)
-    }
-
-    fn parse(line: &str) -> Option<Self> {
-        let mut words = line.split(' ');
-        let what = match words.next()? {
-            "recovery" => "replays its WAL",
-            "rewind" => "is being rewound",
-            "checkpoint" => "writes a checkpoint",
-            "shutdown" => "shuts down",
-            _ => return None,
-        };
-        let mut number = || words.next()?.parse().ok();
-        Some(Self { what, began: number()?, advanced: number()?, bytes: number()?, total: number()? })
-    }
-
-    /// A part of a message.
-    pub fn of_pod(&self, pod: &str) -> String {
-        let Self { what, advanced, bytes, total, .. } = *self;
-        if (0..=total).contains(&bytes) && total > 0 {
-            format!("pod {pod} {what}: {} of {} after {advanced} s", size(bytes), size(total))
-        } else {
-            format!("pod {pod} {what}, and has made progress for {advanced} s")
-        }
+/// A part of a message.
+pub fn of_pod(&Advance { step, advanced, bytes, total, .. }: &Advance, pod: &str) -> String {
+    let what = match step {
+        Step::Recovery => "replays its WAL",
+        Step::Rewind => "is being rewound",
+        Step::Checkpoint => "writes a checkpoint",
+        Step::Shutdown => "shuts down",
+    };
+    if bytes <= total && total > 0 {
+        format!("pod {pod} {what}: {} of {} after {advanced} s", size(bytes), size(total))
+    } else {
+        format!("pod {pod} {what}, and has made progress for {advanced} s")
     }
 }
 
 /// The reason why the data of a diverged instance cannot be rewound.
-pub fn unrewindable(log: &str) -> Option<&str> {
-    values(log, &format!("{PREFIX} unrewindable")).next_back()
+pub fn unrewindable(log: &str) -> Option<String> {
+    Report::all(log).rev().find_map(|it| if let Report::Unrewindable(why) = it { Some(why) } else { None })
 }
 
-/// The line of `stat` from the last start of PostgreSQL.
-pub fn space(log: &str) -> Option<&str> {
-    values(log, &format!("{PREFIX} space")).next_back()
+/// The data volume at the last start of PostgreSQL.
+pub fn space(log: &str) -> Option<Space> {
+    Report::all(log).rev().find_map(|it| if let Report::Space(space) = it { Some(space) } else { None })
 }
 
 /// The last error of `pg_rewind`. pgctld logs it in quotes, and tells its caller only the exit code.

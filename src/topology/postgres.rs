@@ -5,7 +5,6 @@ pub mod backups;
 pub mod commits;
 pub mod health;
 pub mod instance;
-mod prefix;
 
 use std::time::Duration;
 

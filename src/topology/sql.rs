@@ -2,11 +2,8 @@
 
 use std::time::Duration;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use futures::future::{join, join_all};
 use multigres_planner::logins::{LOCK_TIMEOUT, POOLER, SEARCH_PATH};
-use postgres_protocol::escape::escape_literal;
 
 use super::proto::multigres::{
     ExecuteOptions, ExecuteQueryRequest, ExecuteQueryResponse, PoolerType, Target,
@@ -21,8 +18,6 @@ const EXECUTE_QUERY: [&str; 2] = [
     "/multipoolerservice.MultipoolerService/ExecuteQuery",
 ];
 
-/// Longest duration of a script.
-const SCRIPT: Duration = Duration::from_secs(30);
 /// Number of connections that a pooler opens in advance. To check logins, it never opens more than these.
 const SPARE: usize = 5;
 /// Keeps a connection busy for long enough that the next query needs another one.
@@ -45,37 +40,6 @@ const SESSION: [(&str, &str); 8] = [
 /// Runs statements on a primary, in one transaction. Returns the first value, if the first statement has a result.
 pub async fn execute(primary: &Pooler, statements: String, bound: Duration) -> Result<Option<String>, Error> {
     in_session(primary, Some(Target { pooler_type: PoolerType::Primary.into() }), statements, bound).await
-}
-
-/// Runs a shell script in the container of PostgreSQL, also of a standby. Returns its output, and its exit code in the
-/// last line. Both pass through a file.
-pub async fn shell(pooler: &Pooler, script: &str, file: &str) -> Result<String, Error> {
-    shell_with(pooler, script, &[], file).await
-}
-
-/// Like [`shell`], with one line of input for each text, in base64. These may be longer than a command.
-pub async fn shell_with(pooler: &Pooler, script: &str, input: &[&str], file: &str) -> Result<String, Error> {
-    in_session(pooler, None, running(script, input, file), SCRIPT).await?;
-    Ok(in_session(pooler, None, reading(file), SCRIPT).await?.unwrap_or_default())
-}
-
-/// Like [`shell`], but it also works while an instance refuses clients.
-pub async fn shell_as_pooler(pooler: &Pooler, script: &str, file: &str) -> Result<String, Error> {
-    as_pooler(pooler, &running(script, &[], file), SCRIPT).await?;
-    as_pooler(pooler, &reading(file), SCRIPT).await
-}
-
-fn running(script: &str, input: &[&str], file: &str) -> String {
-    let program = escape_literal(&format!("(\n{script}\n) >{file} 2>&1; echo $? >>{file}"));
-    let lines: Vec<String> = input.iter().map(|text| format!("'{}'", STANDARD.encode(text))).collect();
-    format!(
-        "copy (select pg_catalog.unnest(array[{}]::pg_catalog.text[])) to program {program}",
-        lines.join(", ")
-    )
-}
-
-fn reading(file: &str) -> String {
-    format!("select pg_catalog.pg_read_file('{file}')")
 }
 
 /// Runs a quick query on any instance, if possible with the pooler's own role, whose connections no client can use up.

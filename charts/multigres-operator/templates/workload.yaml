@@ -97,6 +97,8 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.namespace
+        - name: AGENT_IMAGE
+          value: {{ include "multigres-operator.image" . }}
         {{- with .Values.extraEnv }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

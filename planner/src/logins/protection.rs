@@ -2,6 +2,7 @@
 //!
 //! The owner of a database may change the settings with which all sessions in it start, also those of the poolers.
 
+pub use multigres_agent::{IS_NEW_COPY, POOLER};
 use multigres_crds::resolve::key_bytes;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use postgres_protocol::escape::escape_literal;
@@ -11,14 +12,10 @@ use super::backlog;
 use super::groups::for_database;
 use super::session::block;
 
-/// The superuser of the poolers. It has connections and settings of its own, so clients cannot disturb the consensus.
-pub const POOLER: &str = "multigres_pooler";
 /// A query that tells if a standby without a primary has replayed all of its WAL.
 pub const HAS_REPLAYED: &str = include_str!("has_replayed.sql");
 /// Words with which a standby refuses its vote until then.
 pub const STILL_REPLAYING: &str = "it has not replayed its WAL";
-/// A query that tells if a standby was copied from a backup, and has not caught up since.
-pub const IS_NEW_COPY: &str = include_str!("is_new_copy.sql");
 /// Archives the corrections of the votes if they are new, so that each copy of a backup has them.
 pub const ARCHIVE_VOTES: &str = "select pg_catalog.pg_switch_wal() from pg_catalog.pg_proc \
      where pronamespace = pg_catalog.to_regnamespace('multigres') and proname = 'pg_last_wal_replay_lsn' \

@@ -40,8 +40,8 @@ pub fn peers(shard: &MultiShard, environment: &Environment) -> Peers {
     Peers { name: ISSUED, file: ISSUED, dns_names, timing }
 }
 
-/// The directory with the certificate, if PostgreSQL has one. It tells `pg_ctl.sh` if clients must use TLS.
-pub fn certificate_path(shard: &MultiShardSpec) -> Option<&'static str> {
+/// The directory with the certificate, if PostgreSQL has one. It tells the agent if clients must use TLS.
+fn certificate_path(shard: &MultiShardSpec) -> Option<&'static str> {
     let of_user = shard.certificate().map(|_| "/etc/multigres/tls");
     of_user.or(shard.is_direct().then_some("/etc/multigres/issued-tls"))
 }

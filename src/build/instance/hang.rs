@@ -1,4 +1,4 @@
-//! The liveness probe that restarts a hanging pooler or pgctld. `live/instance.sh` does the same for PostgreSQL.
+//! The liveness probe that restarts a hanging pooler or pgctld. The agent does the same for PostgreSQL.
 //!
 //! A process that hangs keeps its connections and its role, and is not replaced until its container is stopped. The
 //! kubelet does this after about 20 seconds.

@@ -1,4 +1,4 @@
-//! Mounts the keys with which an instance opens its bucket. `live/refresh.sh` passes changed ones on, without a restart.
+//! Mounts the keys with which an instance opens its bucket. The agent passes changed ones on, without a restart.
 
 use k8s_openapi::api::core::v1::{Volume, VolumeMount};
 use multigres_crds::v1alpha1::{CredentialsKeys, MultiShardSpec};
@@ -7,7 +7,7 @@ use crate::build::volume;
 
 const KEYS: &str = "bucket-keys";
 /// Directory of the keys.
-pub const KEYS_PATH: &str = "/var/run/secrets/bucket";
+const KEYS_PATH: &str = "/var/run/secrets/bucket";
 const FILES: [&str; 3] = CredentialsKeys::DEFAULTS;
 
 /// The volume with the keys and its mount, if they come from a Secret.

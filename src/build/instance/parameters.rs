@@ -1,27 +1,18 @@
 //! Parameters of PostgreSQL.
 //!
 //! Multigres v0.1.0 configures PostgreSQL only when it creates the data of a shard, and all instances restore this
-//! configuration from a backup. So pgctld runs a script in place of PostgreSQL's `pg_ctl`. The script includes the
-//! parameters each time a server starts. It is in the ConfigMap of the shard, together with the parameters.
+//! configuration from a backup. So pgctld runs the agent in place of PostgreSQL's `pg_ctl`, which includes the
+//! parameters from the ConfigMap of the shard each time a server starts.
 
 use multigres_crds::parameter::find;
 use multigres_crds::resolve::{MAX_CONNECTIONS, log_sizes, reserved_connections};
-use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, StringMap};
+use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use multigres_webhooks::rules::is_reloadable;
-
-use super::checks;
-use crate::build::Manifest;
 
 /// Mount path of a shard's ConfigMap.
 pub const CONFIGURATION_PATH: &str = "/etc/pgctld";
 /// Key of the parameters in it.
 pub const FILE: &str = "postgresql.conf";
-const PG_CTL_FILE: &str = "pg_ctl";
-const PG_CTL: &str = include_str!("../../pod/live/pg_ctl.sh");
-/// Another script on that path, which makes rewinds safe.
-const PG_REWIND: (&str, &str) = ("pg_rewind", include_str!("../../pod/live/pg_rewind.sh"));
-/// A third one, which makes pgctld's checks of PostgreSQL cheap, and the programs that it stands for.
-const STATUS: (&str, [&str; 2]) = (include_str!("../../pod/live/status.sh"), ["pg_isready", "psql"]);
 /// A client whose node has died loses its session and its locks after a minute, instead of two hours.
 const KEEPALIVES: [(&str, &str); 3] =
     [("tcp_keepalives_idle", "30"), ("tcp_keepalives_interval", "10"), ("tcp_keepalives_count", "3")];
@@ -29,17 +20,6 @@ const KEEPALIVES: [(&str, &str); 3] =
 const STATUS_INTERVAL: (&str, &str) = ("wal_receiver_status_interval", "3s");
 /// PostgreSQL's own default. That of Multigres logs each statement that sets a password.
 const NO_STATEMENTS: (&str, &str) = ("log_statement", "none");
-
-/// Files for the ConfigMap of a shard, with these parameters.
-pub fn files(parameters: String) -> Vec<(&'static str, String)> {
-    let mut files = included(parameters).to_vec();
-    files.push((PG_REWIND.0, PG_REWIND.1.to_owned()));
-    files.push(("work.sh", include_str!("../../pod/live/work.sh").to_owned()));
-    files.extend(STATUS.1.map(|program| (program, STATUS.0.to_owned())));
-    files.push(("initdb", include_str!("../../pod/live/initdb.sh").to_owned()));
-    files.push((checks::FILE.0, checks::FILE.1.to_owned()));
-    files
-}
 
 /// The parameters of a shard, and those that nodes, elections, passwords and direct clients make necessary.
 fn with_those_of_operator(shard: &MultiShardSpec) -> StringMap {
@@ -64,10 +44,6 @@ fn huge_pages(shard: &MultiShardSpec) -> (&'static str, &'static str) {
     ("huge_pages", if are_requested { "try" } else { "off" })
 }
 
-fn included(parameters: String) -> [(&'static str, String); 2] {
-    [(FILE, parameters), (PG_CTL_FILE, PG_CTL.to_owned())]
-}
-
 /// All parameters of a shard, as a file.
 pub fn all(shard: &MultiShardSpec) -> String {
     configuration(&with_those_of_operator(shard))
@@ -83,7 +59,7 @@ pub fn configuration(parameters: &StringMap) -> String {
 
 /// True if a change of this parameter restarts the instances of a shard.
 pub fn needs_restart(parameter: &str) -> bool {
-    // `pg_ctl.sh` turns that one off by an option, unless the file has it.
+    // The agent turns that one off by an option, unless the file has it.
     !is_reloadable(parameter) || parameter.eq_ignore_ascii_case("restart_after_crash")
 }
 
@@ -97,16 +73,3 @@ pub fn read_at_start(shard: &MultiShardSpec) -> String {
     });
     configuration(&parameters)
 }
-
-/// Sets a script in the ConfigMap among the manifests of a shard.
-pub fn set_script(shard: &MultiShard, manifests: &mut [Manifest], key: &str, script: String) {
-    let name = shard.spec.names().pg_hba();
-    if let Some(found) =
-        manifests.iter_mut().find(|found| found.resource.kind == "ConfigMap" && found.name == name)
-    {
-        found.set_file(key, script);
-    }
-}
-
-#[cfg(test)]
-mod tests;

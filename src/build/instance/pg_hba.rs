@@ -1,4 +1,4 @@
-//! The user's rules of `pg_hba.conf`. `pg_ctl.sh` puts them before the general ones.
+//! The user's rules of `pg_hba.conf`. The agent puts them before the general ones.
 
 use multigres_crds::range::Range;
 use multigres_crds::v1alpha1::{HbaMethod, HbaRule, HbaType, MultiShardSpec};
@@ -8,18 +8,18 @@ use multigres_planner::logins::{MONITOR, POOLER};
 pub const FILE: &str = "pg_hba_own.conf";
 
 /// The file for the ConfigMap of a shard. It begins with the roles of the components, so that no rule locks them out.
-pub fn file(shard: &MultiShardSpec) -> Option<(&'static str, String)> {
+pub fn file(shard: &MultiShardSpec) -> Option<String> {
     if shard.pg_hba.is_empty() {
         return None;
     }
-    // No role can have the name that `checks.pl` gives. A rejection would log each check, several times a second.
+    // No role can have the name with which the agent checks the server. A rejection would log each check, several times a second.
     let mut text = format!(
         "host all,replication postgres,{POOLER},multigres_import all scram-sha-256\n\
          hostnossl all {MONITOR} samehost scram-sha-256\n\
          local all pg_isready scram-sha-256\n"
     );
     text.extend(shard.pg_hba.iter().filter_map(line));
-    Some((FILE, text))
+    Some(text)
 }
 
 /// A rule as PostgreSQL reads it. An invalid address, with which the server would not start, admits nobody.

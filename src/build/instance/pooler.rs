@@ -10,10 +10,10 @@ use multigres_planner::logins::MONITOR;
 
 use super::parameters::{self, CONFIGURATION_PATH};
 use super::{
-    bucket_check, direct, entry, first_backup, first_copy, hang, initdb, key_reload, own_image, pgbackrest,
+    bucket_check, direct, entry, first_copy, hang, initdb, key_reload, own_image, pgbackrest,
     pooler_role, recovery, reload, spare_keys, user_name,
 };
-use crate::build::container::{ComponentContainer, NO_PROFILER, container, env, http_get, port};
+use crate::build::container::{ComponentContainer, NO_PROFILER, container, env, http_get, literal, port};
 use crate::build::digest::digest;
 use crate::build::observability::{with_metrics, with_pgctld_metrics};
 use crate::build::pod::{Pod, annotate};
@@ -25,7 +25,7 @@ use crate::build::repository::Repository;
 use crate::build::volume::{
     BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD_FILE, PGCTLD_SOCKET, PGDATA, POOLER_DIR, SOCKET_DIR,
 };
-use crate::build::{Environment, internal_tls, pre_stop, repository, topology, volume};
+use crate::build::{Environment, agent, internal_tls, pre_stop, repository, topology, volume};
 
 /// Key of the `pg_hba.conf` template in its ConfigMap.
 pub const PG_HBA_FILE: &str = "pg_hba_template.conf";
@@ -59,10 +59,6 @@ const TRANSACTIONS: [&str; 2] =
     ["--connpool-user-reserved-inactivity-timeout=24h", "--connpool-reserved-ratio=0.5"];
 /// Seconds for a terminating instance. It uses more than a minute only while a shutdown or rewind advances.
 const LONG_GRACE: i64 = 3600;
-/// Runs a pooler, and kills it 45 s after its signal. A deadlocked one would use up the grace period.
-const WITH_DEADLINE: &str = r#""$0" "$@" & pooler=$!
-trap 'kill "$pooler"; { sleep 45; kill -KILL "$pooler"; } & wait "$pooler"; exit $?' TERM INT
-wait "$pooler""#;
 
 /// The pods of one pool.
 pub struct Pooler<'a> {
@@ -81,13 +77,14 @@ pub struct Pooler<'a> {
 }
 
 impl<'a> Pooler<'a> {
-    /// Builds the pod template. Its digest of the configuration changes when PostgreSQL must be restarted. Scripts
-    /// that are read each time are not part of it.
+    /// Builds the pod template. Its digest of the configuration changes when PostgreSQL must be restarted.
     pub fn template(self) -> PodTemplateSpec {
         let configuration = digest(&[PG_HBA, &parameters::read_at_start(self.shard)].concat());
         let (pool, settings) = (self.pool, &self.shard.pods);
+        let agent_image = self.env.agent_image_of(&self.shard.names().pool(&pool.name));
         let mut template = self.pod().template();
         user_name::add(&mut template, pool, settings);
+        agent::install(&mut template, agent_image);
         template.spec.get_or_insert_default().termination_grace_period_seconds = Some(LONG_GRACE);
         annotate(&mut template, CONFIGURATION_DIGEST, Some(&configuration));
         template
@@ -137,7 +134,8 @@ impl<'a> Pooler<'a> {
             // pgctld executes the commands of any client that can connect, but only the pooler in the same pod
             // needs it.
             "--grpc-bind-address=127.0.0.1".to_owned(),
-            initdb::flag(self.shard),
+            format!("--pg-initdb-args={}", literal(&initdb::arguments(self.shard).join(" "))),
+            format!("--pg-initdb-sql-files={CONFIGURATION_PATH}/{}", pooler_role::FILE),
         ];
         args.extend(pgbackrest::server_args());
         let mut mounts = self.shared_mounts();
@@ -154,7 +152,7 @@ impl<'a> Pooler<'a> {
         ];
         let is_copied = self.pool.pgctld_image.is_some();
         let program = if is_copied { own_image::PGCTLD } else { PGCTLD };
-        let mut container = Container {
+        let container = Container {
             restart_policy: Some("Always".to_owned()),
             command: Some(vec![program.to_owned()]),
             args: Some(args),
@@ -164,8 +162,6 @@ impl<'a> Pooler<'a> {
             volume_mounts: Some(mounts),
             ..container("pgctld", &self.pool.postgres.image, &self.pool.postgres.resources)
         };
-        container.env.get_or_insert_default().extend(recovery::wal_processes(self.pool));
-        let container = pooler_role::in_pgctld(container, CONFIGURATION_PATH);
         let container = entry::start(container, self.shard, self.pool);
         own_image::with_programs(self.pool, reload::in_pgctld(container))
     }
@@ -196,6 +192,8 @@ impl<'a> Pooler<'a> {
         ];
         args.extend(pgbackrest::client_args());
         args.extend(TRANSACTIONS.map(str::to_owned));
+        // Each role keeps this many connections from the others, even if it is idle.
+        args.push("--connpool-min-capacity-per-user=4".to_owned());
         let multipooler = ComponentContainer {
             name: "multipooler",
             image: &self.pool.multi_pooler.image,
@@ -206,21 +204,19 @@ impl<'a> Pooler<'a> {
             hostname: &hostname,
             args,
         };
-        let mut container = multipooler.container();
-        container.command.get_or_insert_default().splice(..0, ["sh", "-c", WITH_DEADLINE].map(str::to_owned));
+        let mut container = agent::supervising(multipooler.container(), "pooler");
         container.liveness_probe = Some(hang::server(POOLER_HTTP));
         if self.shard.wants_standbys() {
-            container.lifecycle = Some(pre_stop::pooler(POSTGRES, PGDATA));
+            container.lifecycle = Some(pre_stop::pooler());
         }
-        container = pooler_role::in_pooler(container);
         let env = container.env.get_or_insert_default();
         env.extend(self.shared_env(PGBACKREST_OF_POOLERS));
         env.extend([
-            recovery::with_archive_timeout(recovery::restore_command(CONFIGURATION_PATH)),
+            recovery::archive_timeout(),
             pgbackrest::no_expiry(),
         ]);
         container.volume_mounts.get_or_insert_default().extend(self.shared_mounts());
-        internal_tls::server(first_backup::with_script(container), &self.shard.pods)
+        internal_tls::server(container, &self.shard.pods)
     }
 
     /// The limit of shared memory, which equals the memory limit of PostgreSQL.
@@ -269,7 +265,7 @@ impl<'a> Pooler<'a> {
     fn volumes(&self) -> Vec<Volume> {
         let names = self.shard.names();
         let mut volumes = vec![
-            volume::executable_config_map(CONFIGURATION, names.pg_hba()),
+            volume::config_map(CONFIGURATION, names.pg_hba()),
             volume::secret_key(PASSWORD, &self.shard.password.secret_key_ref, "password"),
             // The default of 64 MiB is too small for parallel queries.
             volume::memory(SHARED_MEMORY, Some(&self.shared_memory_limit())),
@@ -285,7 +281,6 @@ impl<'a> Pooler<'a> {
         volumes.extend(repository::authority(self.shard).map(|(volume, _)| volume));
         volumes.push(reload::volume());
         volumes.extend(spare_keys::volumes(self.shard).map(|(volume, _)| volume));
-        volumes.push(first_backup::volume(self.shard));
         volumes.extend(own_image::volume(self.pool));
         volumes.extend(direct::volume(self.shard));
         volumes.extend(topology::volumes(&self.shard.global_topology));

@@ -5,7 +5,7 @@ use multigres_crds::v1alpha1::{MultiShardSpec, SecretKeyReference};
 
 use crate::build::volume;
 
-/// The key that allows a new password of the superuser (`refresh.sh`), and that of the backups as it is now (`survey.sh`).
+/// The key that allows a new password of the superuser, and that of the backups as it is now.
 pub fn volumes(shard: &MultiShardSpec) -> impl Iterator<Item = (Volume, VolumeMount)> {
     let reset =
         SecretKeyReference { name: shard.password.secret_key_ref.name.clone(), key: "reset".to_owned() };

@@ -5,16 +5,10 @@ use k8s_openapi::api::core::v1::{Container, PodTemplateSpec, VolumeMount};
 use multigres_crds::resolve::{image_name, is_official_postgres};
 use multigres_crds::v1alpha1::{PodSettings, ShardPool};
 
-use crate::build::container::{container, literal};
-use crate::build::volume;
+use crate::build::container::container;
+use crate::build::{agent, volume};
 
 const VOLUME: &str = "users";
-/// Copies the users of the image, and adds the current one unless the container runtime has done so.
-const SCRIPT: &str = r#"set -eu
-cat /etc/passwd >/users/passwd
-id -un >/dev/null 2>&1 || echo "multigres:x:$(id -u):$(id -g)::/tmp:/bin/sh" >>/users/passwd"#;
-/// Compiles the locale from the image's own sources, so that it sorts as in other images of the same Debian.
-const LOCALE: &str = "\nlocaledef --inputfile=en_US --charmap=UTF-8 /users/locale";
 
 /// Adds an init container that writes `/etc/passwd` for the containers with the pool's PostgreSQL, if it may lack the id.
 pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSettings) {
@@ -26,7 +20,6 @@ pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSetti
     };
     let lacks_locale =
         ["cloudnative-", "-minimal"].into_iter().all(|part| pool.postgres.image.contains(part));
-    let script = [SCRIPT, if lacks_locale { LOCALE } else { "" }].concat();
     let mount = |name: &str, path: &str| VolumeMount {
         sub_path: Some(name.to_owned()),
         ..volume::mount_read_only(VOLUME, path)
@@ -39,7 +32,7 @@ pub fn add(template: &mut PodTemplateSpec, pool: &ShardPool, settings: &PodSetti
         mounts.extend(lacks_locale.then(|| mount("locale", "/usr/lib/locale/en_US.utf8")));
     }
     let writer = Container {
-        command: Some(vec!["sh".to_owned(), "-c".to_owned(), literal(&script)]),
+        command: Some(agent::command(if lacks_locale { &["name-user", "en_US"] } else { &["name-user"] })),
         image_pull_policy: settings.image_pull_policy.map(|policy| policy.as_str().to_owned()),
         volume_mounts: Some(vec![volume::mount(VOLUME, "/users")]),
         ..container("name-user", &pool.postgres.image, &pool.postgres.resources)

@@ -58,7 +58,7 @@ impl Pass<'_> {
             Standing::Owner => ensure_record(child, cx).await.map(|write| self.record = write).err(),
             Standing::Unverified(trouble) | Standing::Stopped(trouble) => Some(trouble.clone()),
         };
-        let is_stopped = matches!(self.standing, Standing::Stopped(_));
+        let is_stopped = self.is_stopped();
         if is_stopped || (unrecorded.is_some() && child.awaits_record(cx)) {
             self.wanted.hold_new_pods(|key| cx.objects.get(key));
         }
@@ -73,6 +73,11 @@ impl Pass<'_> {
             troubles.insert(if is_stopped { 0 } else { troubles.len() }, trouble);
         }
         self.result.troubles = troubles;
+    }
+
+    /// True if the child gets no new pods, because its root in the topology is not its own.
+    pub fn is_stopped(&self) -> bool {
+        matches!(self.standing, Standing::Stopped(_))
     }
 
     /// True if an object that creates or protects pods differs from the spec. No planned step is taken then.

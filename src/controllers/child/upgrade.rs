@@ -3,39 +3,48 @@
 use kube::ResourceExt;
 use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::{ChildKind, StoredObject};
-use multigres_crds::labels::{self, Labels};
+use multigres_crds::labels;
 use multigres_crds::migration;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackupStatus, UpgradePhase};
 
 use super::tenant::InCluster;
 use super::{Child, Context};
-use crate::build::Manifest;
+use crate::build::{Keeps, Manifest};
 
 /// True while a child keeps the pod templates of an earlier release. Nobody would tell a standalone one when to stop.
 pub fn is_held<K: Child>(child: &K) -> bool {
     !child.is_standalone() && migration::has_earlier_templates(K::CHILD_KIND, child.pods())
 }
 
-/// Lets the workloads of a held child keep their pod templates, and a shard the scripts and settings of these pods.
+/// Lets the workloads of a held child keep their pod templates, and a shard the scripts and settings of these pods. The
+/// scripts stay until the last pod that runs them is gone.
 pub fn hold<K: Child>(child: &K, cx: &Context, manifests: &mut [Manifest]) {
-    if !is_held(child) {
-        return;
-    }
     let is_workload = |manifest: &Manifest| manifest.replicas().is_some();
-    // A workload that is created again has today's template, which needs today's scripts. The other pods can use them too.
+    // A workload that is created again has today's template, which needs today's settings.
     let all_exist =
         manifests.iter().filter(|it| is_workload(it)).all(|it| cx.objects.get(&it.key()).is_some());
     for manifest in manifests {
-        let has_scripts = K::CHILD_KIND == ChildKind::MultiShard && manifest.resource.kind == "ConfigMap";
-        manifest.keeps_pods = is_workload(manifest) || (has_scripts && all_exist);
+        let has_files = K::CHILD_KIND == ChildKind::MultiShard && manifest.resource.kind == "ConfigMap";
+        if is_held(child) && (is_workload(manifest) || (has_files && all_exist)) {
+            manifest.keeps = Keeps::Pods;
+        } else if has_files && runs_scripts(child, cx) {
+            manifest.keeps = Keeps::Scripts;
+        }
     }
 }
 
-/// True if an instance of a shard may lack an ability of today's pods. The label is the newest that tells pods apart.
+/// True if a pod of a shard may lack the agent. The pods of Deployments and Jobs are not watched.
+fn runs_scripts<K: Child>(shard: &K, cx: &Context) -> bool {
+    cx.objects.controlled_by(shard.uid_str()).iter().any(|(key, object)| match key.kind.as_str() {
+        "StatefulSet" | "Deployment" => object.agent.is_none() || object.workload.is_outdated(),
+        "Job" => object.agent.is_none() && object.job.as_ref().is_none_or(|job| job.ended.is_none()),
+        _ => false,
+    }) || shard.instances(cx).iter().any(|(_, pod)| pod.agent.is_none())
+}
+
+/// True if an instance of a shard may lack an ability of today's pods.
 pub fn has_old_pods(shard: &MultiShard, cx: &Context) -> bool {
-    let selector = Labels::of_shard(&shard.spec.names()).selector();
-    let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &selector);
-    pods.iter().any(|(_, pod)| !pod.has_label(labels::POOLER_ROLE, "true"))
+    shard.instances(cx).iter().any(|(_, pod)| !pod.has_label(labels::POOLER_ROLE, "true"))
 }
 
 /// The occasion of the backup with which an upgrade ends.

@@ -421,7 +421,7 @@ mod tests {
             name,
             body: body.into(),
             ownership,
-            keeps_pods: false,
+            keeps: crate::build::Keeps::Nothing,
         }
     }
 

@@ -23,38 +23,23 @@ impl Wanted {
         self.manifests.iter().map(Manifest::key).chain(self.kept.iter().cloned()).collect()
     }
 
-    /// Neither applies nor deletes the objects of some kinds.
-    pub fn hold(&mut self, kinds: &[&str]) {
-        let held = self.manifests.extract_if(.., |manifest| kinds.contains(&manifest.resource.kind.as_str()));
-        self.kept.extend(held.map(|manifest| manifest.key()));
+    /// The objects without those that are held.
+    pub fn except(mut self, holds: &Holds) -> Self {
+        let is_held = |it: &mut Manifest| holds.kinds.contains(&it.resource.kind.as_str()) || holds.objects.contains(&it.key());
+        self.kept.extend(self.manifests.extract_if(.., is_held).map(|manifest| manifest.key()));
+        self.kept.extend(holds.objects.iter().cloned());
+        self
     }
 
     /// Leaves out whatever would add a pod or a volume. Pods that exist are still updated and replaced.
     pub fn hold_new_pods(&mut self, existing: impl Fn(&ObjectKey) -> Option<Observed>) {
-        self.hold_new_pods_of(|_| true, existing);
-    }
-
-    /// Like [`Self::hold_new_pods`], for some of the objects.
-    pub fn hold_new_pods_of(
-        &mut self,
-        is_held: impl Fn(&Manifest) -> bool,
-        existing: impl Fn(&ObjectKey) -> Option<Observed>,
-    ) {
         self.manifests.retain_mut(|manifest| {
-            let adds = manifest.pod_template().is_some() || manifest.resource.kind == "PersistentVolumeClaim";
-            if !adds || !is_held(manifest) {
+            if !adds_pods(manifest) {
                 return true;
             }
-            let key = manifest.key();
-            // A StatefulSet whose volumes grow is deleted without its pods, and created again.
-            let has_pod = |ordinal: &i32| {
-                let name = format!("{}-{ordinal}", key.name);
-                existing(&ObjectKey::new("Pod", &key.namespace, &name)).is_some()
-            };
-            let orphans = || (0..manifest.replicas()?).rfind(has_pod).map(|last| last + 1);
-            let Some(present) = existing(&key).map(|found| found.workload.desired).or_else(orphans) else {
+            let Some(present) = present(manifest, &existing) else {
                 // The cache may not show it yet.
-                self.kept.push(key);
+                self.kept.push(manifest.key());
                 return false;
             };
             if manifest.replicas().is_some_and(|replicas| replicas > present) {
@@ -63,6 +48,31 @@ impl Wanted {
             true
         });
     }
+}
+
+/// The objects that are neither applied nor deleted.
+#[derive(Clone, Debug, Default)]
+pub struct Holds {
+    /// The wanted ones of these kinds.
+    pub kinds: Vec<&'static str>,
+    /// Single ones.
+    pub objects: Vec<ObjectKey>,
+}
+
+/// True if an object creates pods, or is a volume.
+pub fn adds_pods(manifest: &Manifest) -> bool {
+    manifest.pod_template().is_some() || manifest.resource.kind == "PersistentVolumeClaim"
+}
+
+/// The replicas that an object has now. None if it does not exist.
+pub fn present(manifest: &Manifest, existing: impl Fn(&ObjectKey) -> Option<Observed>) -> Option<i32> {
+    let key = manifest.key();
+    // A StatefulSet whose volumes grow is deleted without its pods, and created again.
+    let has_pod = |ordinal: &i32| {
+        existing(&ObjectKey::new("Pod", &key.namespace, &format!("{}-{ordinal}", key.name))).is_some()
+    };
+    let orphans = || (0..manifest.replicas()?).rfind(has_pod).map(|last| last + 1);
+    existing(&key).map(|found| found.workload.desired).or_else(orphans)
 }
 
 /// The objects of a Job that must be created: its volume and the Job itself, or only the volume if it could not be

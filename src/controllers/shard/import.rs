@@ -244,7 +244,7 @@ impl<'a> Importer<'a> {
         if current.is_some() || (is_idle && claim.is_none()) {
             wanted.kept.extend([self.key("Job"), self.key("PersistentVolumeClaim")]);
             wanted.manifests.extend(import.claim().filter(|_| claim.is_none()));
-            wanted.manifests.extend(import.job().filter(|_| current.is_none()));
+            wanted.manifests.extend(import.job(&cx.environment).filter(|_| current.is_none()));
         }
         let Some(run) = current.and_then(|job| job.job.as_deref().copied()) else {
             return Progress::Runs(task, None);

@@ -20,8 +20,8 @@ use super::instances::{Task, commits, long_steps, room};
 use super::logins::superuser::{self, Review};
 use super::volumes::{growth, space};
 use super::{Context, backups, import};
-use crate::build::Manifest;
-use crate::build::reload::Configuration;
+use crate::build::reload::{self, Configuration};
+use crate::build::{Manifest, ShardFacts};
 use crate::controllers::child::{certificate_in_use, topology, upgrade, volumes, window};
 use crate::observe::{ObjectKey, Observed};
 use crate::topology::Roles;
@@ -36,6 +36,8 @@ pub struct Seen {
     pub slots: Option<Slots>,
     /// The configuration that the spec asks for, if the instances can reload one.
     pub configuration: Option<Configuration>,
+    /// The facts from which its objects were built.
+    pub facts: ShardFacts,
     /// The sizes that the volumes of the pools have reached.
     pub sizes: BTreeMap<String, Quantity>,
     /// The pods with the labels of the shard, as they were read for `state`.
@@ -64,7 +66,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
         backups::check_archive(shard, cx, &roles, is_changing).await;
     }
     let is_held = upgrade::is_held(shard);
-    let configuration = (!is_held).then(|| Configuration::of(&shard.spec));
+    let configuration = (!is_held).then(|| reload::wanted(&shard.spec));
     let Instances { pools, pods, labeled, is_stale, rewritten } =
         Instances::of(shard, cx, manifests, configuration.as_ref());
     let mut state = ShardState {
@@ -111,7 +113,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     state.lacks_room = Box::pin(room::lacking(shard, cx, manifests, &state)).await;
     let nodes = Nodes::of(shard, cx, &state, &labeled).await;
     nodes.add_to(&mut state);
-    Seen {
+    Seen { facts: ShardFacts::default(),
         state,
         nodes,
         server,

@@ -3,6 +3,7 @@
 //! The rule of a single instance allows no election. It is replaced only once commits wait for a standby, and its replacement is
 //! such a commit. So a standby that knows the new rule has every commit that did not wait.
 
+use multigres_agent::calls::Call;
 use multigres_crds::v1alpha1::{DurabilityPolicy, FirstStandbysStep as Step, MultiShardSpec};
 use multigres_planner::roles::PoolerId;
 use postgres_protocol::escape::escape_literal;
@@ -13,15 +14,18 @@ use super::roles::{ObservedPooler, leader, newest_rule};
 use super::term::require_standbys;
 use crate::times::BOUND;
 use crate::topology::proto::multigres::ShardRule;
-use crate::topology::{Access, Error, sql};
+use crate::topology::{Access, Error, agent, sql};
 
 const POLICY: DurabilityPolicy = DurabilityPolicy::AtLeast2;
 /// Turns the guards of the table off, and raises the number of the rule. Standbys ignore a primary with the rule that they have.
 const NEXT_RULE: &str = "set local multigres.maintenance = on; \
                          update multigres.current_rule set leader_subterm = leader_subterm + 1";
-/// Query: would the instance start as an ordinary one with the new rule? The kubelet may take a minute to update the script.
-const KNOWS_OF_STANDBYS: &str =
-    "select pg_catalog.strpos(pg_catalog.pg_read_file('/etc/pgctld/single.sh'), e'STANDBYS=\\'joining') > 0";
+/// Query: would the instance start as an ordinary one with the new rule? The kubelet may take a minute to update the facts. A pod
+/// of an earlier release has them in a script.
+const KNOWS_OF_STANDBYS: &str = "select pg_catalog.strpos(pg_catalog.pg_read_file('/etc/pgctld/agent.json'), '\"Joining\"') > 0 \
+     and coalesce(pg_catalog.strpos(pg_catalog.pg_read_file('/etc/pgctld/single.sh', 0, 9999, true), e'STANDBYS=\\'joining') > 0, true)";
+/// Query: does the rule allow elections?
+const HAS_ELECTIONS: &str = "select exists (select from multigres.current_rule where durability_required_count > 0)";
 /// Condition: the setting for commits is loaded.
 const HAS_STANDBYS: &str = "exists (select from pg_catalog.pg_stat_replication where sync_priority > 0)";
 /// Condition: the checkpointer, which makes commits wait, is at a point where it has seen each reload.
@@ -45,7 +49,7 @@ impl Access {
         };
         let CohortLeader { pooler, rule } = leader_of(&poolers)?;
         if has_voters {
-            return sql::execute(pooler, membership(rule), BOUND).await.map(|_| Step::Done);
+            return join(CohortLeader { pooler, rule }).await.map(|()| Step::Done);
         }
         let is_standby = |it: &&ObservedPooler| {
             it.record().id != pooler.id && !it.record().is_reader() && it.rule().is_some()
@@ -79,7 +83,7 @@ impl Access {
         let next = ShardRule { cohort_members: members.collect(), ..rule.clone() };
         if ask(format!("select {HAS_STANDBYS}")).await? {
             sql::execute(pooler, replacement(&next), BOUND).await?;
-            sql::execute(pooler, membership(rule), BOUND).await?;
+            join(CohortLeader { pooler, rule }).await?;
         } else {
             require_standbys(CohortLeader { pooler, rule: &next }, POLICY).await?;
         }
@@ -87,21 +91,12 @@ impl Access {
     }
 }
 
-/// The statement that makes the first instance an ordinary member, if the rule allows elections. It removes the marker with which
-/// the instance promotes itself, and leaves the promise that an elected primary has. Only such an instance is ever rewound.
-fn membership(rule: &ShardRule) -> String {
-    let term = rule.rule_number.unwrap_or_default().coordinator_term;
-    let script = format!(
-        r#"set -e; promise=../consensus_term.json
-        [ -e $promise ] || {{ printf '{{\n  "revokedBelowTerm": "{term}"\n}}\n' >$promise.first; sync $promise.first; mv $promise.first $promise; }}
-        rm -f multigres/single; sync multigres .."#
-    );
-    let body = format!(
-        "begin if exists (select from multigres.current_rule where durability_required_count > 0) then \
-         copy (select where false) to program {}; end if; end",
-        escape_literal(&script)
-    );
-    format!("do {}", escape_literal(&body))
+/// Makes the first instance an ordinary member, if the rule allows elections.
+async fn join(CohortLeader { pooler, rule }: CohortLeader<'_>) -> Result<(), Error> {
+    if sql::execute(pooler, HAS_ELECTIONS.to_owned(), BOUND).await?.as_deref() != Some("t") {
+        return Ok(());
+    }
+    agent::call(pooler, "membership", &Call::Join(rule.rule_number.unwrap_or_default().coordinator_term)).await
 }
 
 /// The statements that give the rule of a single instance this cohort, if commits wait for a standby.

@@ -18,7 +18,7 @@ use crate::topology::{Access, Client, Error, poolers, sql};
 const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
                         where status = 'streaming' and pg_catalog.now() - last_msg_receipt_time < '3 s') \
                         and not exists (select from pg_catalog.pg_stat_replication where sync_priority > 0)";
-/// Query: was this standby started with a wrong password? See `pooler_role/pgpass.sh`.
+/// Query: was this standby started with a wrong password?
 const HAS_WRONG_PASSWORD: &str =
     "select pg_catalog.pg_read_file('/data/pgbackrest/pgbackrest.pgpass.wrong', 0, 0, true) is not null";
 

@@ -14,7 +14,7 @@ use crate::topology::proto::multigres::{Id, ShardRule};
 use crate::topology::registered::Pooler;
 use crate::topology::sql;
 
-/// Query: has this standby read the whole archive? It must wait for WAL, and `restore_wal.sh` must not have timed out.
+/// Query: has this standby read the whole archive? It must wait for WAL, and its `restore_command` must not have timed out.
 const HAS_READ_ARCHIVE: &str = "select wait_event in ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream') \
      and coalesce(pg_catalog.now() - modification > '15 s', true) \
      from pg_catalog.pg_stat_activity, pg_catalog.pg_stat_file('../archive-timeout', true) where backend_type = 'startup'";

@@ -1,5 +1,6 @@
 //! Inspects and repairs the state that an administrator can break: stored settings, and the tables of the consensus.
 
+use multigres_agent::calls::Call;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use multigres_planner::consensus_tables::reconstruction;
 use multigres_planner::roles::PoolerId;
@@ -10,12 +11,11 @@ use serde_json::Value;
 
 use super::TRANSACTION;
 use super::health::Health;
-use crate::build::bucket_mark;
 use crate::topology::consensus::cohort::CohortLeader;
 use crate::topology::consensus::observe::observe_poolers;
 use crate::topology::consensus::roles::lost_rule;
 use crate::topology::consensus::term::require_standbys;
-use crate::topology::{Access, Error, sql};
+use crate::topology::{Access, Error, agent, sql};
 
 /// Query for the stored rule: its term, subterm and primary, and whether the operator has hidden its table from dumps.
 const RULE: &str = "select (select pg_catalog.json_build_array(coordinator_term, leader_subterm, coalesce(leader_id, ''), \
@@ -135,21 +135,13 @@ impl Access {
 
     /// Saves a primary's synchronous standbys in a configuration file, so that they survive `ALTER SYSTEM RESET`.
     pub async fn keep_standbys(&self, id: &PoolerId) -> Result<(), Error> {
-        let script = concat!(
-            include_str!("../../pod/live/lib.sh"),
-            "save_synchronous_standbys && include \"$SYNCHRONOUS\" && write_main_settings"
-        );
-        sql::shell(&self.pooler(id).await?, &format!("set -e\n{script}"), "../synchronous.out")
-            .await
-            .map(drop)
+        agent::call(&self.pooler(id).await?, "standbys", &Call::KeepStandbys).await
     }
 
     /// Lets an instance look at the marks of its bucket, and refuse clients or admit them again.
     pub async fn follow_takeover(&self, id: &PoolerId) -> Result<(), Error> {
-        let pooler = self.pooler(id).await?;
-        sql::shell_as_pooler(&pooler, &bucket_mark::hand_over(), "/dev/shm/multigres-takeover")
-            .await
-            .map(drop)
+        let call = Call::FollowTakeover(self.tenant.owner_of_backups().to_string());
+        agent::call(&self.pooler(id).await?, "takeover", &call).await
     }
 
     /// Drops a slot, unless the instance has become a primary.

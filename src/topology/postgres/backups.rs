@@ -1,34 +1,33 @@
 //! Takes, surveys and expires the backups of a shard, by running pgBackRest beside PostgreSQL.
 //!
 //! Poolers have calls for this, but end them after 30 minutes, and take part in no election meanwhile. The container of
-//! PostgreSQL has the program, the data, and the access to the repository in every revision.
+//! PostgreSQL has the program, the data, and the access to the repository.
 
 mod listing;
-mod task;
-#[cfg(test)]
-mod tests;
 
 use std::collections::BTreeMap;
 
 use async_trait::async_trait;
 use k8s_openapi::jiff::Timestamp;
+use multigres_agent::calls::{Attempt, Call, Listing, Work};
+pub use multigres_agent::calls::{Coverage, Recheck, Run};
+use multigres_agent::facts::Claim;
+use multigres_agent::info::Info;
 use multigres_crds::v1alpha1::{BackupType, MultiShardSpec};
 use multigres_planner::backup::survey::Survey;
 use multigres_planner::backup::wal::WalFile;
 use multigres_planner::backup::{Expiry, StoredBackup};
 use multigres_planner::roles::PoolerId;
+use serde::de::IgnoredAny;
 
-pub use self::listing::Coverage;
-use self::listing::Listing;
-pub use self::task::Run;
-use self::task::{Task, cause};
-use super::prefix;
 use crate::build::pgbackrest;
 use crate::times::BOUND;
 use crate::topology::consensus::observe::{leader_of, observe_poolers};
-use crate::topology::registered::Pooler;
-use crate::topology::{Access, Client, Error, sql};
+use crate::topology::{Access, Client, Error, agent, sql};
 
+/// The topics of the calls.
+const BACKUP: &str = "backup";
+const SURVEY: &str = "survey";
 /// Returns the number of files that have waited for the archiver, and the last one that it failed to archive, if none
 /// was archived since, or else the first one that has waited for ten minutes.
 const ARCHIVER: &str = "with waiting as (select name, pg_catalog.now() operator(pg_catalog.-) modification as age \
@@ -38,16 +37,10 @@ const ARCHIVER: &str = "with waiting as (select name, pg_catalog.now() operator(
      coalesce((select last_failed_wal from pg_catalog.pg_stat_archiver \
      where last_failed_time operator(pg_catalog.>) coalesce(last_archived_time, '-infinity')), \
      (select pg_catalog.left(pg_catalog.min(name), -6) from waiting where age operator(pg_catalog.>) interval '10 min')))";
-const SURVEY: &str = concat!(
-    include_str!("../../pod/live/backups/space.sh"),
-    include_str!("../../pod/live/backups/survey.sh")
-);
 const CURRENT_SEGMENT: &str = "select pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_flush_lsn())";
 /// Also wakes the archiver.
 const SWITCH_SEGMENT: &str = "select pg_catalog.pg_switch_wal()";
-/// Makes PostgreSQL keep some files until it has archived them. It may have removed one just now.
-const QUEUE: &str = r#"cd "$PGDATA/pg_wal/archive_status"; for name; do mv "$name.done" "$name.ready" && touch -c "$name.ready" || :; done"#;
-/// Number of files that one survey queues. A command line has room for some thousands.
+/// Number of files that one survey queues.
 const MAX_QUEUED: usize = 2000;
 
 /// An attempt to take a backup.
@@ -67,6 +60,12 @@ pub struct BackupOrder {
     pub creates_repository: bool,
 }
 
+impl BackupOrder {
+    fn attempt(&self) -> Attempt {
+        Attempt { place: BACKUP.to_owned(), id: self.attempt.clone() }
+    }
+}
+
 /// A request for a survey.
 #[derive(Clone, Debug, Default)]
 pub struct SurveyOrder {
@@ -80,18 +79,6 @@ pub struct SurveyOrder {
     pub commits: BTreeMap<WalFile, Timestamp>,
     /// What is listed although the primary remembers it.
     pub recheck: Recheck,
-}
-
-/// The part of a large repository that a survey lists again.
-#[derive(Clone, Copy, Debug, Default)]
-pub enum Recheck {
-    /// Some backups and some WAL, in turn.
-    #[default]
-    InTurn,
-    /// Also all full backups, and those that build on the last one.
-    Expiry,
-    /// Also the WAL since the newest backup.
-    Restore,
 }
 
 /// The state of a primary's archiver.
@@ -135,12 +122,9 @@ pub trait Backups: Send + Sync {
 impl Backups for Client {
     async fn mark_backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
         let poolers = observe_poolers(global, shard).await?;
-        prefix::mark(
-            leader_of(&poolers)?.pooler,
-            &global.tenant.owner_of_backups(),
-            shard.backup.take_over_from.as_deref(),
-        )
-        .await
+        let (owner, former) = (global.tenant.owner_of_backups().to_string(), shard.backup.take_over_from.clone());
+        let claim = Claim { owner, former, ..Claim::default() };
+        agent::call(leader_of(&poolers)?.pooler, "mark", &Call::Mark(claim)).await
     }
 
     async fn begin_backup(
@@ -161,9 +145,7 @@ impl Backups for Client {
             BackupType::Incremental => "incr",
         };
         let names = shard.in_multigres();
-        let mut arguments = vec![
-            order.job.clone(),
-            order.creates_repository.to_string(),
+        let mut options = vec![
             format!("--type={type_}"),
             // Poolers and multiadmin see only backups with these annotations.
             format!("--annotation=table_group={}", names.table_group),
@@ -172,30 +154,24 @@ impl Backups for Client {
             format!("--annotation=pooler_type={}", if primary.is_some() { "REPLICA" } else { "PRIMARY" }),
             "--no-expire-auto".to_owned(),
         ];
-        arguments.extend(primary.as_deref().into_iter().flat_map(pgbackrest::standby_options));
-        backup_task(pooler)
-            .start(&order.attempt, include_str!("../../pod/live/backups/backup.sh"), &arguments)
-            .await
-            .map(drop)
+        options.extend(primary.as_deref().into_iter().flat_map(pgbackrest::standby_options));
+        let work = Work::Backup { job: order.job.clone(), creates: order.creates_repository, options };
+        agent::call::<IgnoredAny>(pooler, BACKUP, &Call::Start(order.attempt(), work)).await.map(drop)
     }
 
     async fn look_at_backup(&self, global: &Access, order: &BackupOrder) -> Result<Run<StoredBackup>, Error> {
         let pooler = &global.pooler(&order.pooler).await?;
-        Ok(match backup_task(pooler).look(&order.attempt).await? {
+        Ok(match agent::call::<Run<Info>>(pooler, BACKUP, &Call::Look(order.attempt())).await? {
             Run::Absent => Run::Absent,
             Run::Running(progress) => Run::Running(progress),
-            Run::Failed(output) => Run::Failed(cause(&output)),
+            Run::Failed(why) => Run::Failed(why),
             // If the repository could not be read at the end, the next attempt finds the backup.
-            Run::Done(output) => {
-                let mut backups = Listing(&output).backups().into_iter().flatten();
+            Run::Done(info) => {
+                let mut backups = listing::backups(&info).into_iter().flatten();
                 backups.rfind(|backup| backup.job == order.job).map_or(Run::Absent, Run::Done)
             }
         })
     }
-}
-
-fn backup_task(pooler: &Pooler) -> Task<'_> {
-    Task { pooler, name: "backup" }
 }
 
 impl Access {
@@ -206,45 +182,30 @@ impl Access {
         order: &SurveyOrder,
     ) -> Result<(Survey, Coverage), Error> {
         let primary = &self.pooler(&order.primary).await?;
-        let task = Task { pooler: primary, name: "survey" };
         let current = sql::execute(primary, CURRENT_SEGMENT.to_owned(), BOUND).await?.unwrap_or_default();
-        let current = WalFile::parse(&current).ok_or_else(|| task.error("the primary names no segment"))?;
-        let history = WalFile::history(current.timeline).to_string();
-        let purpose = match order.recheck {
-            Recheck::InTurn => "",
-            Recheck::Expiry => "expiry",
-            Recheck::Restore => "restore",
-        };
-        let arguments = [history, purpose.to_owned()];
-        let result = task.finish(SURVEY, &arguments).await?;
-        let (Ok(output) | Err(output)) = &result;
-        let listing = Listing(output);
-        let mut survey =
-            Survey { is_former: !listing.is_of(shard), ..listing.survey(current, result.is_err()) };
+        let current = WalFile::parse(&current).ok_or_else(|| Error::Invalid {
+            what: "the survey".to_owned(),
+            why: "the primary names no segment".to_owned(),
+        })?;
+        let found: Listing = agent::finish(primary, SURVEY, Work::Survey(current.timeline, order.recheck)).await?;
+        let coverage = found.contents.as_ref().map_or_default(|contents| contents.coverage);
+        let mut survey = listing::survey(found, shard, current);
 
-        let forgotten: Vec<String> =
-            survey.forgotten().take(MAX_QUEUED).map(|file| file.to_string()).collect();
+        let forgotten: Vec<WalFile> = survey.forgotten().take(MAX_QUEUED).collect();
         if order.mends && !forgotten.is_empty() {
-            tracing::info!(
-                first = forgotten[0],
-                files = forgotten.len(),
-                "the primary archives WAL that is missing"
-            );
-            task.finish(QUEUE, &forgotten).await?.map_err(|output| task.error(&output))?;
+            tracing::info!(first = %forgotten[0], files = forgotten.len(), "the primary archives WAL that is missing");
+            agent::finish::<()>(primary, SURVEY, Work::Queue(forgotten)).await?;
             sql::execute(primary, SWITCH_SEGMENT.to_owned(), BOUND).await?;
         }
         for files in survey.last_segments(order.grows) {
             let Some(&last) = files.first() else { continue };
-            let mut commit = order.commits.get(&last).copied();
-            if commit.is_none() {
-                let names: Vec<String> = files.iter().map(WalFile::to_string).collect();
-                let output =
-                    task.finish(include_str!("../../pod/live/backups/last_commit.sh"), &names).await?;
-                commit = output.ok().and_then(|time| time.trim().parse().ok());
-            }
+            let commit = match order.commits.get(&last) {
+                Some(&commit) => Some(commit),
+                None => agent::finish(primary, SURVEY, Work::LastCommit(files)).await.unwrap_or_default(),
+            };
             survey.commits.extend(commit.map(|commit| (last, commit)));
         }
-        Ok((survey, listing.coverage()))
+        Ok((survey, coverage))
     }
 
     /// Expires backups, and WAL that no remaining backup needs. On the primary, pgBackRest's lock keeps backups out.
@@ -258,11 +219,7 @@ impl Access {
             // Multigres v0.1.0. A database that keeps more could no longer be restored to every moment.
             Expiry::Backup(id) => [format!("--set={id}"), "--repo1-retention-archive=9999999".to_owned()],
         };
-        let task = Task { pooler: primary, name: "expiry" };
-        task.finish(r#"pgbackrest "$@" expire"#, &options)
-            .await?
-            .map(drop)
-            .map_err(|output| task.error(&output))
+        agent::finish(primary, "expiry", Work::Expire(options.into())).await
     }
 
     /// The state of the archiver of a primary.

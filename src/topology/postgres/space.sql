@@ -1,6 +1,5 @@
--- The file systems that `stat` has just measured, and the WAL that a slot or the archive keeps.
+-- The WAL that a slot or the archive keeps.
 select pg_catalog.json_build_object(
-  'measured', pg_catalog.pg_read_file('/dev/shm/multigres-space'),
   'unarchived', (select pg_catalog.count(*) * 16777216 from pg_catalog.pg_ls_dir('pg_wal/archive_status') name
     where name like '%.ready' and not pg_catalog.pg_is_in_recovery()),
   'slot', (select pg_catalog.json_build_array(slot_name, case when pg_catalog.pg_is_in_recovery()

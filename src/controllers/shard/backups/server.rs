@@ -21,15 +21,12 @@ use serde_json::json;
 use crate::api_error;
 use crate::apply::{Drift, MANAGER};
 use crate::build::{Manifest, backup_server};
-use crate::controllers::child::wanted::Wanted;
 use crate::controllers::child::{Pass, pods};
 use crate::controllers::shard::Context;
-use crate::observe::{FailedCheck, ObjectKey, Observed};
+use crate::observe::{FailedCheck, NO_IMAGE, ObjectKey, Observed};
 
 /// Time after which a pod that cannot pull an image counts as lacking it. It also limits how often two are tried in turn.
 const PULLS_WITHIN: Duration = Duration::from_secs(30);
-/// The reasons for which a container waits without its image.
-const NO_IMAGE: [&str; 4] = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"];
 
 /// The plan for the server of a shard. The default is that for a shard without one.
 #[derive(Default)]
@@ -86,19 +83,14 @@ pub async fn plan(
 }
 
 impl ServerPlan {
-    /// Holds the Deployment back, or gives it other images than the spec has.
-    pub fn restrict(&self, wanted: &mut Wanted) {
-        match &self.step {
-            Some((_, Step::Keep(_))) => wanted.hold(&["Deployment"]),
-            Some((key, Step::Replace(images))) => {
-                wanted
-                    .manifests
-                    .iter_mut()
-                    .filter(|it| it.key() == *key)
-                    .for_each(|it| it.set_images(images));
-            }
-            _ => {}
-        }
+    /// True if the Deployment stays as it is.
+    pub fn is_kept(&self) -> bool {
+        matches!(self.step, Some((_, Step::Keep(_))))
+    }
+
+    /// The images that it gets, which may not be those of the spec.
+    pub fn images(&self) -> Option<Images> {
+        if let Some((_, Step::Replace(images))) = &self.step { Some(images.clone()) } else { None }
     }
 
     /// Notes which objects have the spec now.

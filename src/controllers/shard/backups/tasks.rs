@@ -151,13 +151,13 @@ impl TaskContext {
                 "cancelled".clone_into(&mut attempt.attempt);
             }
             match self.cx.topology.backups.look_at_backup(&self.global, &attempt).await {
-                Ok(Run::Running(output)) => {
+                Ok(Run::Running(copied)) => {
                     known = Some(roles);
                     if now.since(written)
                         >= (now.since(began) / 20).clamp(PROGRESS_INTERVALS.0, PROGRESS_INTERVALS.1)
                     {
                         written = now;
-                        let progress = progress::read(&output, clock.now());
+                        let progress = copied.map(|copied| progress::at(copied, clock.now()));
                         let advance =
                             |part: &ShardBackup| ShardBackup { progress: progress.clone(), ..part.clone() };
                         self.write(order, |parts| self.change(parts, advance)).await;

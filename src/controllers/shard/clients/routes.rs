@@ -20,7 +20,7 @@ use crate::apply::ApplyError;
 use crate::build::routes::{self, NO_POD};
 use crate::controllers::child::closed::is_closed;
 use crate::controllers::child::topology;
-use crate::controllers::child::wanted::Wanted;
+use crate::controllers::child::wanted::Holds;
 use crate::controllers::shard::observe::Seen;
 use crate::controllers::shard::{Context, import};
 use crate::observe::{ObjectKey, Observed};
@@ -63,21 +63,17 @@ impl DirectClients for PrimaryService {
     }
 }
 
-/// Makes the wanted Service of the primary lead to its current pod. It is left alone while work in the background may
-/// move it.
-pub fn keep_primary(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
-    let key = key(shard);
-    let Some(at) = wanted.manifests.iter().position(|manifest| manifest.key() == key) else {
+/// The pod to which the Service of the primary leads. The Service is left alone while work in the background may move it.
+pub fn of_primary(shard: &MultiShard, cx: &Context, holds: &mut Holds) -> Option<String> {
+    if !shard.spec.is_direct() {
         cx.memory.with(shard, |known| known.clients.primary_route = None);
-        return;
-    };
-    if cx.memory.hands_over(shard) && service(shard, cx).is_some() {
-        wanted.manifests.remove(at);
-        wanted.kept.push(key);
-    } else {
-        wanted.manifests[at] =
-            routes::primary(shard, with_route(shard, cx, |route| route.pod.clone()).as_deref());
+        return None;
     }
+    if cx.memory.hands_over(shard) && service(shard, cx).is_some() {
+        holds.objects.push(key(shard));
+        return None;
+    }
+    with_route(shard, cx, |route| route.pod.clone())
 }
 
 /// Lets the Services of the gateways follow a shard that has closed or opened.

@@ -6,13 +6,13 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{labels, names};
 
 use crate::controllers::child::secrets::other_shards;
-use crate::controllers::child::wanted::Wanted;
+use crate::controllers::child::wanted::Holds;
 use crate::controllers::shard::Context;
 use crate::observe::ObjectKey;
 
 /// Leaves the ConfigMap with the shard map to its owner until the next leading shard takes it. Pods of applications
 /// mount it, and could not start without it.
-pub async fn pass_on(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
+pub async fn pass_on(shard: &MultiShard, cx: &Context, holds: &mut Holds) {
     let name = names::shard_map(&shard.spec.cluster, &shard.spec.database);
     let key = ObjectKey::new("ConfigMap", shard.namespace_str(), &name);
     let place = [(labels::CLUSTER, &shard.spec.cluster), (labels::DATABASE, &shard.spec.database)];
@@ -24,12 +24,12 @@ pub async fn pass_on(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
     }
     let others = other_shards(shard, cx);
     if is_owner {
-        wanted.kept.extend((!others.is_empty()).then_some(key));
+        holds.objects.extend((!others.is_empty()).then_some(key));
         return;
     }
     let is_held = others.iter().any(|other| owner.uid == other.uid_str() && has_map(other));
     if is_held || cx.remove_owner::<ConfigMap>(&key, &owner.uid).await.is_err() {
-        wanted.manifests.retain(|manifest| manifest.key() != key);
+        holds.objects.push(key);
     }
 }
 

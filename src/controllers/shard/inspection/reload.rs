@@ -13,8 +13,7 @@ use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::shorten;
 
 use super::Inspector;
-use crate::build::Manifest;
-use crate::build::reload::{Configuration, keep_files, stored_digest};
+use crate::build::reload::{Configuration, stored};
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
 use crate::topology::{Inspection, NotReloaded};
@@ -83,15 +82,14 @@ pub(super) async fn run(
     is_news
 }
 
-/// Keeps a change out of the ConfigMap until an instance has taken it, because new pods, rewinds and Jobs read that.
-pub async fn hold_unproven(
+/// The configuration that stays in the ConfigMap until an instance has taken a change, because new pods, rewinds and Jobs read that.
+pub async fn proven(
     shard: &MultiShard,
     cx: &Context,
     state: &ShardState,
     wanted: Option<&Configuration>,
-    manifests: &mut [Manifest],
-) {
-    let Some(wanted) = wanted else { return };
+) -> Option<Configuration> {
+    let wanted = wanted?;
     let (loaded, is_refused) = cx.memory.with(shard, |known| {
         let pods = state.pods.iter();
         let loaded = pods.filter_map(|pod| Some((&*pod.name, known.inspection.configuration(pod)?.clone())));
@@ -103,12 +101,10 @@ pub async fn hold_unproven(
     let change = Change::new(&state.roles, &wanted.digest, loaded.iter().map(|(pod, it)| (*pod, &**it)));
     let confirmed = shard.status.as_ref().and_then(|status| status.configuration.as_deref());
     let maps: Api<ConfigMap> = Api::namespaced(cx.client.clone(), shard.namespace_str());
-    if change.awaits_trial(confirmed, is_refused)
-        && let Ok(existing) = maps.get(&shard.spec.names().pg_hba()).await
-        && stored_digest(&existing).is_some_and(|stored| change.may_keep(stored))
-    {
-        keep_files(shard, &existing, manifests);
+    if !change.awaits_trial(confirmed, is_refused) {
+        return None;
     }
+    stored(maps.get(&shard.spec.names().pg_hba()).await.ok()?).filter(|stored| change.may_keep(&stored.digest))
 }
 
 /// Compares the last answers of the instances with the spec.

@@ -1,5 +1,5 @@
 //! Tells which logical slots of the primary have copies on the standbys. The pods make these copies themselves
-//! (`src/pod/live/slots.sh`).
+//! (`agent/src/instance/slots.rs`).
 
 use std::collections::BTreeMap;
 

@@ -14,7 +14,8 @@ use tokio::time::sleep;
 use super::nodes::Nodes;
 use super::task::Running;
 use super::{Task, commits, failover, long_steps};
-use crate::build::Manifest;
+use crate::build::{Manifest, ShardFacts, shard_objects};
+use crate::controllers::child::{agent, upgrade};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, objects, topology, volumes};
@@ -42,7 +43,7 @@ pub async fn attempt(
     decision: &Decision,
 ) -> bool {
     let Some(action) = &decision.action else { return false };
-    let actor = Actor { shard, cx, state: &seen.state, nodes: &seen.nodes };
+    let actor = Actor { shard, cx, state: &seen.state, nodes: &seen.nodes, facts: &seen.facts };
     if let Some(slots) = &decision.lost_slots {
         let pod = &slots.pod;
         let note = format!(
@@ -71,7 +72,7 @@ pub async fn attempt(
 
 /// Removes the poolers of instances that have left from the cohort and the topology.
 pub async fn deregister(shard: &MultiShard, cx: &Context, seen: &Seen, departures: &[Departure]) {
-    let actor = Actor { shard, cx, state: &seen.state, nodes: &seen.nodes };
+    let actor = Actor { shard, cx, state: &seen.state, nodes: &seen.nodes, facts: &seen.facts };
     for departure in departures {
         if let Err(trouble) = actor.deregister(departure).await {
             tracing::warn!(trouble.message, "a pooler was not removed from the topology");
@@ -84,6 +85,7 @@ struct Actor<'a> {
     cx: &'a Context,
     state: &'a ShardState,
     nodes: &'a Nodes,
+    facts: &'a ShardFacts,
 }
 
 impl Actor<'_> {
@@ -300,9 +302,12 @@ impl Actor<'_> {
     async fn shrink(&self, pool: &str, replicas: i32, wanted: &[Manifest]) -> Result<bool, Trouble> {
         let Some(pool) = self.state.pools.iter().find(|known| known.name == pool) else { return Ok(false) };
         let key = ObjectKey::new("StatefulSet", self.shard.namespace_str(), &pool.set);
-        if let Some(mut manifest) = wanted.iter().find(|manifest| manifest.key() == key).cloned() {
-            manifest.set_replicas(replicas);
-            return objects::apply(self.shard, self.cx, [&manifest])
+        if wanted.iter().any(|manifest| manifest.key() == key) {
+            let mut facts = self.facts.clone();
+            facts.replicas.insert(pool.name.clone(), replicas);
+            let mut built = shard_objects(self.shard, &agent::environment(self.shard, self.cx), &facts);
+            upgrade::hold(self.shard, self.cx, &mut built);
+            return objects::apply(self.shard, self.cx, built.iter().filter(|it| it.key() == key))
                 .await
                 .troubles
                 .pop()

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::api::{Api, LogParams};
+use multigres_agent::reports::Progress;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::{CopyProgress, MultiShard};
 use multigres_planner::shard::Work;
@@ -65,5 +66,5 @@ async fn read(api: &Api<Pod>, cx: &Context, pod: String, container: &str) -> Opt
         ..LogParams::default()
     };
     let log = timeout(BOUND, api.logs(&pod, &recent)).await.ok()?.ok()?;
-    Some((pod, progress::read(&log, cx.clock.now())?))
+    Some((pod, progress::at(Progress::last(&log)?, cx.clock.now())))
 }

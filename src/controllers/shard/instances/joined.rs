@@ -21,7 +21,7 @@ pub struct Volume {
     /// The term in which it was read.
     #[serde(skip)]
     term: Option<i64>,
-    /// The notice of `pg_rewind.sh`, or nothing.
+    /// The notice of the last rewind, or nothing.
     discarded: String,
     has_role: bool,
     uses_role: bool,

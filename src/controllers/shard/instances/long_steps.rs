@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1;
 use kube::api::{Api, LogParams};
+use multigres_agent::reports::Advance;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::PoolerState;
@@ -18,7 +19,7 @@ use crate::controllers::child::upgrade;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::space::Usage;
-use crate::status::work::{self, Step};
+use crate::status::work;
 
 /// Shortest time between two readings of a pod.
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -30,7 +31,7 @@ const BOUND: Duration = Duration::from_secs(5);
 pub struct Log {
     /// Moment at which the last reading ended. None while one runs.
     at: Option<Moment>,
-    step: Option<Step>,
+    step: Option<Advance>,
     is_read: bool,
     /// True once an Event has said why the instance cannot be rewound.
     is_explained: bool,
@@ -64,7 +65,7 @@ pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(R
                 due.push((pod.clone(), member.clone()));
             }
             let step = reading.step.as_ref().filter(|_| known.planner.is_working(&pod.uid, state.now));
-            steps.extend(step.map(|step| step.of_pod(&pod.name)));
+            steps.extend(step.map(|step| work::of_pod(step, &pod.name)));
             known.instances.logs.insert(pod.uid.clone(), reading);
         }
     });
@@ -76,7 +77,7 @@ pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(R
 
 async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
     let log = log(&shard, &cx, &pod.name).await;
-    let (step, failure) = (log.as_deref().and_then(Step::read), log.as_deref().and_then(work::unrewindable));
+    let (step, failure) = (log.as_deref().and_then(work::step), log.as_deref().and_then(work::unrewindable));
     let recovers = step.is_none() && member.stopped && refuses_logins(&shard, &cx, &member).await;
     let news = cx.memory.with(&shard, |known| {
         let (reading, now) = (known.instances.logs.get_mut(&pod.uid)?, cx.clock.moment());
@@ -88,7 +89,7 @@ async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
             None => Work::Idle,
         };
         known.planner.note_work(&pod.uid, work, now);
-        if let Some(usage) = log.as_deref().and_then(work::space).and_then(Usage::read) {
+        if let Some(usage) = log.as_deref().and_then(work::space).and_then(Usage::of) {
             known.volumes.note_use(&pod.name, usage.size, usage.used, now);
         }
         (reading.at, reading.is_read) = (Some(now), true);
@@ -103,7 +104,7 @@ async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
         (!std::mem::replace(&mut reading.is_explained, true)).then_some(failure)
     });
     if let Some(why) = news {
-        tell_failure(&shard, &cx, &pod.name, why).await;
+        tell_failure(&shard, &cx, &pod.name, &why).await;
     }
 }
 
@@ -116,7 +117,7 @@ async fn refuses_logins(shard: &MultiShard, cx: &Context, member: &PoolerState) 
 pub async fn explain_rewind(shard: &MultiShard, cx: &Context, pod: &str, error: String) {
     let log = log(shard, cx, pod).await.unwrap_or_default();
     let own = work::error_of_rewind(&log);
-    if own.is_some() || Step::read(&log).is_none() {
+    if own.is_some() || work::step(&log).is_none() {
         tell_failure(shard, cx, pod, &own.unwrap_or(error)).await;
     }
 }

@@ -48,7 +48,7 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
         DrillStep::Begin | DrillStep::Await => {
             wanted.kept.push(volume.clone());
             return missing(
-                restore::drill(shard),
+                restore::drill(shard, &cx.environment),
                 step == DrillStep::Await,
                 cx.objects.get(&volume).as_ref(),
             );

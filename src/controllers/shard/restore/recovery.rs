@@ -17,7 +17,7 @@ use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 use crate::build::job::REQUEST;
 use crate::build::restore::recovery;
 use crate::controllers::child::secrets::other_shards;
-use crate::controllers::child::wanted::Wanted;
+use crate::controllers::child::wanted::{Holds, Wanted};
 use crate::controllers::shard::Context;
 use crate::controllers::shard::restore::{self, Attempt, RestoreReport, former_volume};
 use crate::status::recovery::Outcome;
@@ -49,22 +49,19 @@ pub fn recorded(shard: &MultiShard) -> Option<ConditionState> {
     ))
 }
 
-/// Holds back the pods of a shard until it has its data: from its own backups, or else from those of `restoreFrom`. `sizes`
+/// Gets a shard its data: from its own backups, or else from those of `restoreFrom`. `sizes`
 /// are those of its volumes.
 pub async fn plan(
     shard: &MultiShard,
     cx: &Context,
     sizes: BTreeMap<String, Quantity>,
     wanted: &mut Wanted,
+    holds: &mut Holds,
 ) -> RestoreReport {
-    let report = match of_own(shard, cx, sizes.clone(), wanted).await {
+    match of_own(shard, cx, sizes.clone(), wanted, holds).await {
         Break(report) => report,
         Continue(recovered) => RestoreReport { recovered, ..restore::plan(shard, cx, sizes, wanted).await },
-    };
-    if report.trouble.is_some() {
-        wanted.manifests.retain(|manifest| manifest.resource.kind != "StatefulSet");
     }
-    report
 }
 
 /// Continues with the condition if the shard does not come back from its own backups.
@@ -73,6 +70,7 @@ async fn of_own(
     cx: &Context,
     sizes: BTreeMap<String, Quantity>,
     wanted: &mut Wanted,
+    holds: &mut Holds,
 ) -> ControlFlow<RestoreReport, Option<ConditionState>> {
     let (name, now) = (shard.spec.names().recovery(), cx.clock.now().0);
     if reason(shard) == Some(Reason::Restored) {
@@ -89,7 +87,7 @@ async fn of_own(
     }
     // A claim that is created now would get a new volume.
     if let Some(trouble) = former_volume::objection(shard, cx, false).await {
-        wanted.hold(&["PersistentVolumeClaim", "Deployment"]);
+        holds.kinds.extend(["PersistentVolumeClaim", "Deployment"]);
         let (condition, trouble) = waiting(trouble);
         return Break(RestoreReport {
             recovered: Some(condition),
@@ -127,7 +125,7 @@ async fn of_own(
                 (None, trouble) => (empty, trouble.unwrap_or_else(about_to_start)),
             }
         }
-        // The scripts of the pods depend on the stored condition.
+        // The facts for the pods depend on the stored condition.
         (RestoreStep::Start, Some(Outcome { text, .. })) => (
             ConditionState::new(RECOVERED, true, Reason::Restored, format!("Restored from its own {text}")),
             about_to_start(),

@@ -83,7 +83,7 @@ async fn step(shard: &MultiShard, cx: &Context, of: &Rehearsal) -> Outcome {
     {
         return (Truth::Unknown, why);
     }
-    let objects = missing(restore::rehearsal(shard, of), run.is_some(), volume.as_ref());
+    let objects = missing(restore::rehearsal(shard, of, &cx.environment), run.is_some(), volume.as_ref());
     let mut trouble = apply(shard, cx, &objects).await.troubles.into_iter().next();
     if let Some(run) = run.filter(|_| trouble.is_none()) {
         trouble = pods::obstacle_of_job(cx, job, run).await;

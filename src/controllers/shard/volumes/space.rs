@@ -59,14 +59,13 @@ pub async fn measure(
     }
     let backups = shard.spec.backup.filesystem.as_ref();
     let with_backups = is_primary && backups.is_some_and(|it| it.volume_claim_template.grow_up_to.is_some());
-    let Ok(Some(Measurement { measured, unarchived, slot })) = global.measure(id, with_backups).await else {
+    let Ok(Some(Measurement { volumes, unarchived, slot })) = global.measure(id, with_backups).await else {
         return false;
     };
-    let mut volumes = measured.lines().map(Usage::read);
-    let Some(data) = volumes.next().flatten().map(|data| Usage { unarchived, slot, ..data }) else {
+    let Some(data) = Usage::of(volumes.data).map(|data| Usage { unarchived, slot, ..data }) else {
         return false;
     };
-    let reading = Reading { at: now, position, is_busy, data, backups: volumes.next().flatten() };
+    let reading = Reading { at: now, position, is_busy, data, backups: volumes.backups.and_then(Usage::of) };
     let fullest = |it: &Reading| it.backups.iter().chain([&it.data]).map(Usage::percent).max();
     let (was, is) = (last.as_ref().and_then(fullest), fullest(&reading));
     cx.memory.with(shard, |known| known.volumes.readings.insert(pod.to_owned(), reading));

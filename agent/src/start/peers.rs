@@ -1,0 +1,109 @@
+//! Finds out if another instance of the shard runs, whose data has passed its checks.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Result;
+use multigres_agent::IS_NEW_COPY;
+use multigres_agent::facts::Facts;
+use tokio_postgres::error::SqlState;
+
+use crate::paths::{AWAITED_PEERS, PASSWORDS, PORT, SINGLE};
+use crate::postgres::session::{Answer, Session, login, ping, refusal};
+use crate::postgres::{SUPERUSER, read_pgpass};
+use crate::system::files::Files;
+use crate::system::programs::seconds;
+use crate::system::{pause, pod_name};
+
+/// What is known about the other voters. The best of them counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Peers {
+    /// The shard has no other.
+    None,
+    /// None runs, or only new copies of a backup, which have passed no check.
+    Absent,
+    /// One cannot tell yet.
+    Starting,
+    /// One runs, but has refused the question. So it may be a new copy.
+    Doubtful,
+    Checked,
+}
+
+impl Peers {
+    pub fn ask(facts: &Facts) -> Result<Self> {
+        if facts.others_serve {
+            return Ok(Self::Checked);
+        }
+        // A single instance promotes itself, so the standbys that it is about to get cannot make up for what it lacks.
+        let (own, is_single) = (pod_name(), SINGLE.has()?);
+        let mut best = Self::None;
+        for host in facts.voters.iter().filter(|host| !is_single && host.split('.').next() != Some(&own)) {
+            best = best.max(ask_one(host, &facts.database)?);
+            if best == Self::Checked {
+                break;
+            }
+        }
+        Ok(best)
+    }
+
+    /// Like [`Self::ask`], but waits for one that runs. Only one attempt waits, because the status shows no failure meanwhile.
+    pub fn wait(facts: &Facts) -> Result<Self> {
+        let mut patience = if AWAITED_PEERS.has()? { 0 } else { 300 };
+        loop {
+            let peers = Self::ask(facts)?;
+            if peers.run() {
+                return Ok(peers);
+            }
+            let Some(left) = peers.after_a_round(patience) else {
+                let _ = AWAITED_PEERS.touch();
+                return Ok(peers);
+            };
+            patience = left;
+            pause(2000);
+        }
+    }
+
+    /// Of 300, absent voters get 40 s, and starting ones ten minutes.
+    fn after_a_round(self, patience: u32) -> Option<u32> {
+        patience.checked_sub(if self == Self::Starting { 1 } else { 15 }).filter(|_| self != Self::None)
+    }
+
+    pub fn run(self) -> bool {
+        self >= Self::Doubtful
+    }
+}
+
+fn ask_one(host: &str, database: &str) -> Result<Peers> {
+    match ping(Path::new(host), PORT, Duration::from_secs(2)) {
+        Answer::Silent => return Ok(Peers::Absent),
+        Answer::Rejects => return Ok(Peers::Starting),
+        Answer::Accepts => {}
+    }
+    // The password on this volume may be outdated, which must not stop the instance.
+    let password = read_pgpass(&PASSWORDS.text()?).map(|(_, password)| password).unwrap_or_default();
+    let mut login = login(host, SUPERUSER, database);
+    login.password(password).options("-c search_path=pg_catalog -c statement_timeout=3s");
+    Ok(match Session::open(&login, seconds(4)).and_then(|session| session.value(IS_NEW_COPY)) {
+        Ok(is_new_copy) if is_new_copy == "t" => Peers::Absent,
+        Ok(_) => Peers::Checked,
+        // Only a primary has rules that keep this role out.
+        Err(error) => match refusal(&error).map(|error| (error.code(), error.routine())) {
+            Some((&SqlState::INVALID_AUTHORIZATION_SPECIFICATION, Some("ClientAuthentication"))) => {
+                Peers::Checked
+            }
+            _ => Peers::Doubtful,
+        },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_instance_that_starts_is_awaited_longer_than_an_absent_one() {
+        let rounds =
+            |peers: Peers| std::iter::successors(Some(300), |left| peers.after_a_round(*left)).count() - 1;
+        assert_eq!([Peers::None, Peers::Absent, Peers::Starting].map(rounds), [0, 20, 300]);
+    }
+}
