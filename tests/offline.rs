@@ -8,7 +8,6 @@ mod differential;
 mod docs;
 mod import;
 mod logins;
-mod pod;
 mod postgres;
 mod tiers;
 mod validate;
