@@ -6,7 +6,6 @@ mod chart;
 mod conduct;
 mod differential;
 mod docs;
-mod import;
 mod logins;
 mod postgres;
 mod tiers;
