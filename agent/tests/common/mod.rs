@@ -1,0 +1,108 @@
+//! Runs the agent in a directory that is laid out like its container. `prelude.sh` has the helpers of the scripts, and
+//! [`fake_server`] tells how they answer queries. Files are named from `agent/tests/`, and are read at run time.
+
+#![allow(dead_code, reason = "each test program uses a part")]
+
+mod fake_server;
+#[path = "../../../tests/postgres/mod.rs"]
+pub mod postgres;
+
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use wait_timeout::ChildExt;
+
+use self::fake_server::FakeServer;
+use self::postgres::Server;
+
+pub const TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
+const ROOT: &str = "MULTIGRES_AGENT_ROOT";
+
+/// Output and errors of a script that runs after `prelude.sh`, with fake servers.
+pub fn run(script: &str, variables: &[(&str, &str)]) -> (String, String) {
+    let root = tempfile::tempdir().unwrap();
+    let hosts = ["data/pg_sockets", "hosts/a", "hosts/b", "hosts/c"];
+    let _servers = hosts.map(|host| FakeServer::start(root.path(), host));
+    let (_, output, errors) = finish(Command::new("sh").envs(variables.iter().copied()), root.path(), script);
+    (output, errors)
+}
+
+/// Runs a script after `prelude.sh`, with the programs of a real server and a copy of its data. The server must not run.
+/// Returns what the script prints, and its errors if it fails.
+pub fn run_beside(server: &Server, script: &str) -> String {
+    let root = tempfile::tempdir().unwrap();
+    let mut shell = server.command("/bin/sh");
+    shell.env("PATH", server.path()).env("REAL_DATA", server.file("")).env("REAL", server.programs());
+    let (has_passed, output, errors) = finish(&mut shell, root.path(), script);
+    if has_passed { output } else { output + &errors }
+}
+
+/// The same for the script in a file.
+pub fn play(server: &Server, scene: &str) -> String {
+    run_beside(server, &format!(". \"$TESTS/{scene}\""))
+}
+
+/// All processes of the script end with it, as in a container.
+fn finish(shell: &mut Command, root: &Path, script: &str) -> (bool, String, String) {
+    let files = [".output", ".errors"].map(|name| root.join(name));
+    let mut shell = shell
+        .args(["-c", &format!(". \"$TESTS/common/prelude.sh\"\n{script}")])
+        .envs([("TESTS", TESTS), ("BUILT", env!("CARGO_BIN_EXE_multigres-agent"))])
+        .env(ROOT, root)
+        .current_dir(root)
+        .stdin(Stdio::null())
+        .stdout(File::options().create(true).append(true).open(&files[0]).unwrap())
+        .stderr(File::options().create(true).append(true).open(&files[1]).unwrap())
+        .spawn()
+        .unwrap();
+    let status = shell.wait_timeout(Duration::from_mins(1)).unwrap();
+    let [output, errors] = files.map(|file| String::from_utf8_lossy(&fs::read(file).unwrap()).into_owned());
+    shell.kill().unwrap();
+    shell.wait().unwrap();
+    while kill_all(root) {}
+    let end = if status.is_none() { "The script has not ended." } else { "" };
+    (status.is_some_and(|status| status.success()), output, errors + end)
+}
+
+/// Kills the processes of a root. Those of a real server overwrite their variables, but work in its data. False if none is left.
+fn kill_all(root: &Path) -> bool {
+    let processes = procfs::process::all_processes().unwrap().flatten().filter(|process| {
+        process.cwd().is_ok_and(|directory| directory.starts_with(root))
+            || process.environ().is_ok_and(|all| all.get(OsStr::new(ROOT)).is_some_and(|it| it == root))
+    });
+    processes.filter_map(|process| kill_process(Pid::from_raw(process.pid)?, Signal::KILL).ok()).count() > 0
+}
+
+pub fn table<T: DeserializeOwned>(file: &str) -> Vec<T> {
+    serde_saphyr::from_str(&fs::read_to_string(format!("{TESTS}/{file}")).unwrap()).unwrap()
+}
+
+/// A script, and what it prints, with single spaces between the words.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Case {
+    name: String,
+    #[serde(default)]
+    setup: String,
+    script: String,
+    prints: String,
+}
+
+/// Runs the cases in a file. The variable `CASE` selects those with its text in their names.
+pub fn check(file: &str) {
+    let selected = std::env::var("CASE").unwrap_or_default();
+    let failure = |Case { name, setup, script, prints }| {
+        let (output, errors) = run(&format!("{setup}\n{script}"), &[]);
+        let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
+        (output != prints).then(|| format!("{name}\nexpected: {prints}\n printed: {output}\n{errors}"))
+    };
+    let cases = table::<Case>(file).into_iter().filter(|case| case.name.contains(&selected));
+    let failures: Vec<String> = cases.filter_map(failure).collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
