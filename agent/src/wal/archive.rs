@@ -72,7 +72,9 @@ fn is_superfluous(name: &str) -> Result<bool> {
     else {
         return Ok(false);
     };
-    if name.len() > 24 || !is_replayed(segment, &data::history(newest)?) {
+    let history = data::history(newest)?;
+    ensure!(!history.is_empty(), "{newest} names no timeline");
+    if name.len() > 24 || !is_replayed(segment, &history) {
         return Ok(true);
     }
     let directory = VOLUME.join("archived-copy");

@@ -151,13 +151,16 @@ impl Request<'_> {
     /// Fetches a segment, and keeps only its first bytes.
     fn fetch_part(&self, name: &str, bytes: u64) -> Result<i32> {
         // The new primary archives its part of the segment under the second name. This may be the only copy.
-        let code = if self.fetch(name)? == 0 { 0 } else { self.fetch(&format!("{name}.partial"))? };
-        if code == 0 {
-            warn!("segment {name} ends after {bytes} bytes, where the timeline was left");
-            let file = OpenOptions::new().write(true).open(self.target)?;
-            file.set_len(bytes).and_then(|()| file.set_len(SEGMENT)).context("cannot cut the segment")?;
+        let whole = self.fetch(name)?;
+        let part = if whole == 0 { 0 } else { self.fetch(&format!("{name}.partial"))? };
+        if part != 0 {
+            // After a failed request, the segment does not count as missing.
+            return Ok(whole.max(part));
         }
-        Ok(code)
+        warn!("segment {name} ends after {bytes} bytes, where the timeline was left");
+        let file = OpenOptions::new().write(true).open(self.target)?;
+        file.set_len(bytes).and_then(|()| file.set_len(SEGMENT)).context("cannot cut the segment")?;
+        Ok(0)
     }
 }
 
