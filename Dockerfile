@@ -15,6 +15,9 @@ COPY . .
 # The allocator supports only one page size, and some arm64 machines use pages of 64 KiB.
 RUN if [ "$(uname -m)" = aarch64 ]; then export JEMALLOC_SYS_WITH_LG_PAGE=16; fi; \
     cargo install --locked --features otlp --profile "${PROFILE}" --path . --root /out
+# The agent runs in the images of PostgreSQL and Multigres, so it is linked statically.
+RUN target="$(uname -m)-unknown-linux-musl" && rustup target add "$target" && \
+    cargo install --locked --profile agent --target "$target" --path agent --root /out
 
 FROM ${BASE}
 ARG COMMIT=""
@@ -24,7 +27,7 @@ LABEL org.opencontainers.image.title="multigres-operator" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${COMMIT}"
-COPY --from=builder /out/bin/multigres-operator /usr/local/bin/multigres-operator
+COPY --from=builder /out/bin/multigres-operator /out/bin/multigres-agent /usr/local/bin/
 USER 65532:65532
 ENTRYPOINT ["/usr/local/bin/multigres-operator"]
 CMD ["run"]

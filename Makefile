@@ -11,12 +11,13 @@ SELECTION := --workspace --features multigres-operator/otlp
 CARGO_TEST := $(CARGO) test $(SELECTION)
 # Without a test program, cargo would leave out the features that tests add to the dependencies.
 CARGO_BUILD := $(CARGO) build $(SELECTION) --test testbed
-TESTBED := $(or $(CARGO_TARGET_DIR),target)/debug/testbed
+TARGET_DIR := $(or $(CARGO_TARGET_DIR),target)
+TESTBED := $(TARGET_DIR)/debug/testbed
+# The agent runs in any image, so it is linked statically.
+MUSL := $(shell uname -m)-unknown-linux-musl
 
 # Scripts from before shellcheck was a part of the lints. All others must pass it.
-UNCHECKED_SCRIPTS := $(addprefix src/pod/template/own_image/,check.sh install.sh) \
-	$(addprefix src/pod/,jobs/restore.sh live/bucket_keys.sh live/check_bucket.sh) \
-	$(addprefix tests/,demo/demo.sh fuzz/fuzz.sh image/image.sh) \
+UNCHECKED_SCRIPTS := $(addprefix tests/,demo/demo.sh fuzz/fuzz.sh image/image.sh) \
 	$(addprefix tests/testbed/src/,images/official.sh images/rootfs.sh namespaces.sh)
 SCRIPTS = $(filter-out $(UNCHECKED_SCRIPTS),$(patsubst ./%,%,$(shell \
 	find . \( -name .git -o -name target \) -prune -o -type f \( -name '*.sh' -o -path './.ci/*' \) -print)))
@@ -36,7 +37,7 @@ IMAGE_ARGS := --build-arg VERSION=$(VERSION) --build-arg COMMIT=$$(git rev-parse
 	$(foreach name,BUILDER BASE PROFILE,$(if $($(name)),--build-arg $(name)=$($(name)))) $(IMAGE_FLAGS)
 
 .PHONY: image image-test help $(TIERS) real-nodes check lint format-check clippy shellcheck integration fuzz e2e upgrade soak soak-anything
-.PHONY: soak-differential soak-world soak-memory soak-roundtrip soak-node testbed testbed-real testbed-program operator-program generate demo demo-down
+.PHONY: soak-differential soak-world soak-memory soak-roundtrip soak-node testbed testbed-real testbed-program operator-program agent-program generate demo demo-down
 
 help: ## Show this help
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -121,11 +122,16 @@ fuzz: ## Search for failing inputs with libFuzzer. ONLY=handler selects a target
 testbed: testbed-program ## Build the programs of the control planes for the tests
 	$(TESTBED) build --clients
 
-testbed-real: testbed-program ## Build the programs of the control planes and of real nodes
+testbed-real: testbed-program agent-program ## Build the programs of the control planes and of real nodes
 	$(TESTBED) build --clients --real
 
 testbed-program:
 	$(CARGO_BUILD) --bin testbed
+
+agent-program:
+	rustup target add $(MUSL)
+	$(CARGO) build --package multigres-agent --target $(MUSL) --profile agent
+	install -D -p $(TARGET_DIR)/$(MUSL)/agent/multigres-agent $(TARGET_DIR)/debug/multigres-agent-static
 
 operator-program:
 	$(CARGO_BUILD) --bin multigres-operator
@@ -167,4 +173,4 @@ dist: $(if $(filter dev,$(DIST_PROFILE)),operator-program) ## Write the files of
 	$(if $(HELM),,$(MAKE) testbed-program)
 	rm -rf dist
 	HELM="$(or $(HELM),$$($(TESTBED) path helm))" deploy/dist.sh dist $(VERSION) \
-		$(if $(BINARIES),"$(BINARIES)"/*,$(or $(CARGO_TARGET_DIR),target)/$(DIST_PROFILE:dev=debug)/multigres-operator)
+		$(if $(BINARIES),"$(BINARIES)"/*,$(TARGET_DIR)/$(DIST_PROFILE:dev=debug)/multigres-operator)

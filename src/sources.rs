@@ -36,7 +36,6 @@ fn statements(file: &str, text: &str) -> Vec<String> {
         Some("sql") => {
             vec![text.lines().filter(|line| !line.trim().starts_with("--")).collect::<Vec<_>>().join(" ")]
         }
-        Some("sh") => [between(text, "<<'SQL'\n", "\nSQL\n"), between(text, "--command='", "'")].concat(),
         Some("rs") => between(text.split("#[cfg(test)]").next().unwrap(), "\"select ", "\""),
         _ => Vec::new(),
     }

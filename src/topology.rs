@@ -8,8 +8,8 @@
 
 pub mod proto;
 
-mod agent;
 mod access;
+mod agent;
 mod client;
 mod consensus;
 mod credentials;

@@ -47,7 +47,7 @@ finish() {
 target() { make --no-print-directory "$@"; }
 
 build() {
-    target testbed-program || return
+    target testbed-program ${TESTBED_REAL:+agent-program} || return
     # This mostly waits for downloads. Without `env`, a background job would ignore Ctrl-C.
     env --default-signal=INT "${CARGO_TARGET_DIR:-target}/debug/testbed" build --clients ${TESTBED_REAL:+--real} &
     local status=0

@@ -59,7 +59,8 @@ fn with_pods(desired: &Value, live: &Value) -> Value {
 /// The scripts that begin with facts about the shard, up to their first comment. Outdated facts would let them discard data.
 fn variables(facts: &Facts) -> [(&'static str, [(&'static str, String); 6]); 2] {
     let text = |is_set: bool, text: &str| if is_set { text.to_owned() } else { String::new() };
-    let reached: Vec<_> = facts.reached.iter().map(|(pod, position)| format!("{pod}={}", position.0)).collect();
+    let reached: Vec<_> =
+        facts.reached.iter().map(|(pod, position)| format!("{pod}={}", position.0)).collect();
     let of_copy = [
         ("ADVICE", facts.advice.clone().unwrap_or_default()),
         ("OTHERS_SERVE", text(facts.others_serve, "yes")),
@@ -84,7 +85,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::build::Environment;
 
     #[test]
     fn only_the_number_of_pods_and_renewals_reach_a_held_workload() {
@@ -95,22 +95,25 @@ mod tests {
         let desired = set(3, "new", json!({renewed::INTERNAL: "2", "configuration": "new"}));
         let live = set(2, "old", json!({renewed::INTERNAL: "1", "configuration": "old"}));
         let expected = set(3, "old", json!({renewed::INTERNAL: "2", "configuration": "old"}));
-        assert_eq!(keep_pods(&desired, &live), expected);
+        assert_eq!(keep(Keeps::Pods, desired, &live), expected);
         let files = json!({"data": {"a": "old"}});
-        assert_eq!(keep_pods(&json!({"data": {"a": "new", "b": "new"}}), &files), files);
+        assert_eq!(keep(Keeps::Pods, json!({"data": {"a": "new", "b": "new"}}), &files), files);
     }
 
     #[test]
-    fn the_scripts_of_a_held_shard_get_the_present_facts() {
-        let cluster = serde_saphyr::from_str(include_str!("../../tests/samples/two-cells.yaml")).unwrap();
-        let shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
-        let scripts = [first_copy::file(&shard, None), compare::file(&shard, "ns", &Environment::default())];
-        for (key, script) in scripts {
-            let live = json!({"data": {key: "OTHERS_SERVE=yes\n# Old.\nrun\n# More.\n"}});
-            let kept = keep_pods(&json!({"data": {key: script}}), &live);
-            let facts = kept["data"][key].as_str().unwrap().strip_suffix("# Old.\nrun\n# More.\n").unwrap();
-            assert!(script.strip_prefix(facts).unwrap().starts_with('#'), "{key}");
-            assert!(facts.starts_with("ADVICE=") || facts.contains("\nREQUEST="), "{facts}");
+    fn the_scripts_of_earlier_pods_stay_and_get_the_present_facts() {
+        let facts = json!({"hadBackup": true, "replaceable": "a-1", "reached": {"a-0": 7}}).to_string();
+        let script = "OTHERS_SERVE=yes\n# Old.\nrun\n# More.\n";
+        let live = json!({"data": {"copy_data.sh": script, "compare.sh": script, "pg_ctl": "old", "settings": "old"}});
+        for (keeps, settings) in [(Keeps::Pods, "old"), (Keeps::Scripts, "new")] {
+            let kept = keep(keeps, json!({"data": {facts::FILE: facts, "settings": "new"}}), &live);
+            let file = |key: &str| kept["data"][key].as_str().unwrap();
+            assert_eq!([file(facts::FILE), file("pg_ctl"), file("settings")], [&facts, "old", settings]);
+            let of_copy =
+                "ADVICE=''\nOTHERS_SERVE=''\nHAD_BACKUP='yes'\nRETAINED=''\nHAD_DATA=''\nREPLACEABLE='a-1'\n";
+            assert_eq!(file("copy_data.sh"), format!("{of_copy}# Old.\nrun\n# More.\n"));
+            assert!(file("compare.sh").ends_with("\nREACHED='a-0=7'\n# Old.\nrun\n# More.\n"), "{kept}");
+            assert_eq!(keep(keeps, json!({"data": {facts::FILE: facts, "settings": "new"}}), &kept), kept);
         }
     }
 }

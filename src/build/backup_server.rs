@@ -23,12 +23,18 @@ const RUN: (&str, &str) = ("run", "/run/repository");
 
 /// The NetworkPolicy, the Service and the Deployment. Empty unless the shard has such a pod. It runs the `other` images, or else
 /// those of the first pool.
-pub fn manifests(shard: &MultiShardSpec, namespace: &str, env: &Environment, other: Option<&[String; 2]>) -> Vec<Manifest> {
+pub fn manifests(
+    shard: &MultiShardSpec,
+    namespace: &str,
+    env: &Environment,
+    other: Option<&[String; 2]>,
+) -> Vec<Manifest> {
     let Some((name, pool)) = shard.backup_server().zip(shard.voting_pools().next()) else {
         return Vec::new();
     };
     let labels = Labels::of_repository(&shard.names(), &name);
-    let mut template = template(shard, pool, &labels, namespace, env, other.map_or(images(pool), <[_; 2]>::each_ref));
+    let mut template =
+        template(shard, pool, &labels, namespace, env, other.map_or(images(pool), <[_; 2]>::each_ref));
     agent::install(&mut template, env.agent_image_of(&name));
     let metadata = metadata(name, namespace, labels.object(), &shard.pods.object_labels);
     let ports = SERVERS.map(|(name, port)| service_port(name, port, port)).into();

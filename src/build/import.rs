@@ -45,7 +45,10 @@ impl Import<'_> {
         }
         let image = self.shard.spec.pools.first().map(|pool| &pool.postgres.image);
         // This is plain data, so serialization cannot fail.
-        digest(&serde_json::to_string(&(<&str>::from(self.task), identity(self.settings()), image)).unwrap_or_default())
+        digest(
+            &serde_json::to_string(&(<&str>::from(self.task), identity(self.settings()), image))
+                .unwrap_or_default(),
+        )
     }
 
     /// The claim for a dump, if there is one.
@@ -120,7 +123,11 @@ impl Import<'_> {
             target_hosts: direct::voters(self.shard),
             roles: roles.map(|role| role.name.clone()).collect(),
             volume_bytes: smallest_volume(spec),
-            source_database: self.source.map(|source| &source.spec.database).or(from.database.as_ref()).cloned(),
+            source_database: self
+                .source
+                .map(|source| &source.spec.database)
+                .or(from.database.as_ref())
+                .cloned(),
             source_hosts: self.source.map_or_default(direct::voters),
             // The operator adds the shard's parameters later.
             statements: format!("{ACCESS}; {}", settings_of_superuser(&StringMap::new())),

@@ -4,7 +4,9 @@ use k8s_openapi::api::batch::v1::{
     Job, JobSpec, PodFailurePolicy, PodFailurePolicyOnExitCodesRequirement,
     PodFailurePolicyOnPodConditionsPattern, PodFailurePolicyRule,
 };
-use k8s_openapi::api::core::v1::{Container, EnvVar, PodAffinity, Volume, VolumeMount, WeightedPodAffinityTerm};
+use k8s_openapi::api::core::v1::{
+    Container, EnvVar, PodAffinity, Volume, VolumeMount, WeightedPodAffinityTerm,
+};
 use kube::ResourceExt;
 use kube::api::ObjectMeta;
 use multigres_agent::REFUSED;
@@ -58,7 +60,13 @@ impl<'a> Work<'a> {
     }
 
     /// A container that runs a command of the agent in the image of PostgreSQL. It also mounts the volume [`DATA`].
-    pub fn container(&self, name: &str, command: &str, env: Vec<EnvVar>, mounts: Vec<VolumeMount>) -> Container {
+    pub fn container(
+        &self,
+        name: &str,
+        command: &str,
+        env: Vec<EnvVar>,
+        mounts: Vec<VolumeMount>,
+    ) -> Container {
         let container = Container {
             command: Some(agent::command(&[command])),
             env: Some(env),

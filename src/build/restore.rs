@@ -186,7 +186,10 @@ fn modest(shard: &MultiShard) -> MultiShard {
 fn target(target: Option<&RestoreTarget>) -> Target {
     let RestoreTarget { time, lsn, name, backup } = target.cloned().unwrap_or_default();
     let time = time.map(|time| Target::Time(time.0.strftime("%Y-%m-%d %H:%M:%S%.6f+00").to_string()));
-    time.or(lsn.map(Target::Lsn)).or(name.map(Target::Name)).or(backup.map(Target::Backup)).unwrap_or_default()
+    time.or(lsn.map(Target::Lsn))
+        .or(name.map(Target::Name))
+        .or(backup.map(Target::Backup))
+        .unwrap_or_default()
 }
 
 /// A container that does one part of the work, with access to one repository.
@@ -204,7 +207,11 @@ fn container(work: &Work<'_>, part: Part, repository: &Repository, volume: &str)
     }
     let name = <&str>::from(&part);
     let memory_bytes = work.pool.postgres.resources.requests.get("memory").and_then(Quantity::bytes);
-    variables.push(agent::settings(&Restore { part, wal_processes: recovery::wal_processes(work.pool), memory_bytes }));
+    variables.push(agent::settings(&Restore {
+        part,
+        wal_processes: recovery::wal_processes(work.pool),
+        memory_bytes,
+    }));
     work.container(name, "restore", variables, mounts)
 }
 

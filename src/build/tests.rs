@@ -3,6 +3,7 @@
 mod buckets;
 mod coverage;
 mod etcd;
+mod facts;
 mod formats;
 mod internal_tls;
 mod lost_volumes;
@@ -12,7 +13,6 @@ mod observability;
 mod orchestrators;
 mod own_image;
 mod properties;
-mod restore;
 mod traps;
 
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
@@ -91,26 +91,10 @@ fn env<'a>(container: &'a Container, name: &str) -> Option<&'a str> {
     env.find(|env| env.name == name).and_then(|env| env.value.as_deref())
 }
 
-/// An object in which each live script is replaced by its path, so that the golden files do not repeat them.
-fn with_names_of_scripts(object: &Value) -> Value {
-    let mut object = object.clone();
-    if let Some(files) = object.get_mut("data").and_then(Value::as_object_mut) {
-        crate::sources::each(|path, script| {
-            for file in files.values_mut().filter(|_| path.starts_with("src/pod/live/")) {
-                *file = file.as_str().unwrap().replace(script, &format!("<{path}>")).into();
-            }
-        });
-    }
-    object
-}
-
 fn yaml<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> String {
     let documents = manifests.into_iter().map(|manifest| {
         let ownership = manifest.ownership;
-        format!(
-            "# {ownership:?}\n{}",
-            serde_saphyr::to_string(&with_names_of_scripts(&manifest.body)).unwrap()
-        )
+        format!("# {ownership:?}\n{}", serde_saphyr::to_string(&*manifest.body).unwrap())
     });
     documents.collect::<Vec<_>>().join("---\n")
 }
@@ -206,7 +190,7 @@ fn new_volumes_and_drills_get_the_size_that_was_reached() {
         shard.spec.pools[0].data_volume_claim_template.grow_up_to = limit.map(Into::into);
         let claims = [
             shard.workloads(&environment)[0].claim_templates().pop(),
-            super::restore::drill(&shard)[0].claim(),
+            super::restore::drill(&shard, &environment)[0].claim(),
         ];
         for claim in claims {
             assert_eq!(serde_json::json!(claim)["spec"]["resources"]["requests"]["storage"], expected);

@@ -1,8 +1,8 @@
 //! The parts of a reconciliation that all kinds of children share, and the trait that each kind implements.
 
+pub mod agent;
 pub mod certificate_in_use;
 pub mod certificates;
-pub mod agent;
 pub mod closed;
 pub mod finalizer;
 pub mod lost_volumes;

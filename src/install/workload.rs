@@ -132,7 +132,10 @@ fn spread_constraints(values: &Values) -> Value {
 
 fn container(installation: &Installation) -> Value {
     let values = &installation.values;
-    let mut env = vec![json!({ "name": "POD_NAMESPACE", "valueFrom": field("metadata.namespace") }), json!({ "name": "AGENT_IMAGE", "value": installation.image })];
+    let mut env = vec![
+        json!({ "name": "POD_NAMESPACE", "valueFrom": field("metadata.namespace") }),
+        json!({ "name": "AGENT_IMAGE", "value": installation.image }),
+    ];
     env.extend(values.extra_env.iter().map(|variable| json!(variable)));
     without_empty(json!({
         "name": "operator",

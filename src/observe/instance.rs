@@ -111,7 +111,8 @@ impl Instance {
             placement: PodPlacement::project(pod),
             is_copying: init_containers(pod).any(is_copying),
             lacks_agent_image: init_containers(pod).any(|it| {
-                it["name"] == agent::INSTALL && NO_IMAGE.iter().any(|why| it["state"]["waiting"]["reason"] == *why)
+                it["name"] == agent::INSTALL
+                    && NO_IMAGE.iter().any(|why| it["state"]["waiting"]["reason"] == *why)
             }),
             failed_check: failed_check(pod, &images),
             images,

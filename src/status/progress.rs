@@ -43,38 +43,17 @@ pub fn size(bytes: i64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
-
     use k8s_openapi::jiff::Timestamp;
 
     use super::*;
 
-    /// The output of the script for each call: the percent in pgBackRest's log, the size, and the seconds so far.
-    fn printed(calls: &[(&str, i64, i64)]) -> String {
-        let call = |(percent, size, seconds): &(&str, i64, i64)| {
-            format!(
-                "echo 'restore file x (8KB, {percent}%)' | progress - {size} $((100 - {seconds})); echo log\n"
-            )
-        };
-        let calls: String = calls.iter().map(call).collect();
-        let script = [include_str!("../pod/live/progress.sh"), "date() { echo 100; }\n", &calls].concat();
-        String::from_utf8(Command::new("sh").args(["-c", &script]).output().unwrap().stdout).unwrap()
-    }
-
     #[test]
-    fn the_last_line_of_progress_becomes_a_bar() {
-        let whole = printed(&[("50.00", 2, 3)]);
-        for (output, expected) in [
-            (&*printed(&[("0.00", 0, 0)]), Some("[--------------------] 0% of 0 KiB, 0 KiB/s")),
-            (
-                &printed(&[("50.00", 2, 3), ("25.00", 4 << 30, 32)]),
-                Some("[#####---------------] 25% of 4096 MiB, 32 MiB/s, 1m 36s left"),
-            ),
-            // The clock was set back.
-            (&printed(&[("50.00", 2, -3)]), None),
-            (whole.rsplit_once(' ').unwrap().0, None),
+    fn progress_becomes_a_bar() {
+        for ((bytes, total, seconds), expected) in [
+            ((0, 0, 0), "[--------------------] 0% of 0 KiB, 0 KiB/s"),
+            ((1 << 30, 4 << 30, 32), "[#####---------------] 25% of 4096 MiB, 32 MiB/s, 1m 36s left"),
         ] {
-            assert_eq!(read(output, Time(Timestamp::UNIX_EPOCH)).as_ref().map(bar).as_deref(), expected);
+            assert_eq!(bar(&at(Progress { bytes, total, seconds }, Time(Timestamp::UNIX_EPOCH))), expected);
         }
     }
 }

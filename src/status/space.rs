@@ -103,7 +103,8 @@ mod tests {
     use super::*;
 
     fn usage(used: i64, size: i64) -> Usage {
-        Usage::of(Space { block: MEBIBYTE, all: size + 50, free: size + 50 - used, available: size - used }).unwrap()
+        Usage::of(Space { block: MEBIBYTE, all: size + 50, free: size + 50 - used, available: size - used })
+            .unwrap()
     }
 
     #[test]

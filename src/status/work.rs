@@ -6,7 +6,8 @@ use super::progress::size;
 
 /// The newest step in a log, unless it has ended.
 pub fn step(log: &str) -> Option<Advance> {
-    let steps = Report::all(log).filter_map(|it| if let Report::Advance(step) = it { Some(step) } else { None });
+    let steps =
+        Report::all(log).filter_map(|it| if let Report::Advance(step) = it { Some(step) } else { None });
     let step = steps.max_by_key(|step| (step.began, step.advanced))?;
     Report::all(log).all(|report| report != Report::Ended(step.began)).then_some(step)
 }

@@ -50,12 +50,12 @@ fn the_times_of_a_shard_are_in_order() {
     let grace = after(include_str!("../build/pod.rs"), "const TERMINATION_GRACE_SECONDS: i64 = ");
     ascending("its hook can end", &[hook * 2, grace]);
 
-    let task = include_str!("../pod/live/backups/task.sh");
-    let unpolled = after(task, "-mmin -") * 60;
-    let ended = unpolled + after(task, "while sleep ");
+    let task = include_str!("../../agent/src/tasks/places.rs");
+    let unpolled = after(task, "const SILENCE: u64 = ") * 60;
+    let ended = unpolled + after(task, " pause(");
     ascending("only a dead backup counts as over", &[LOOK_INTERVALS.1, unpolled, ended, SILENCE]);
 
-    let pause = after(include_str!("../pod/live/restore_wal.sh"), "is_newer \"$ARCHIVE_TIMEOUT\" ");
+    let pause = after(include_str!("../../agent/src/wal/restore.rs"), "const REST: u64 = ");
     let distrust = after(include_str!("../topology/consensus/votes.rs"), "modification > '");
     ascending("a pause is not taken for the end of the archive", &[pause, distrust]);
     let permit = after(include_str!("../../planner/src/logins/votes.sql"), "modification < '");

@@ -66,8 +66,14 @@ async fn output(pooler: &Pooler, topic: &str, call: &Call) -> Result<String, Err
 fn answer<T: DeserializeOwned>(output: &str) -> Result<T, String> {
     match output.lines().rev().take(2).collect::<Vec<_>>()[..] {
         ["0", answer] => serde_json::from_str(answer).map_err(|error| error.to_string())?,
-        ["2" | "126"] => Err("its pod lacks the agent, and has another architecture than the operator. Replace the pod".to_owned()),
-        ref lines => Err(format!("the agent has ended with code {}. See the log of its pod", lines.first().unwrap_or(&"none"))),
+        ["2" | "126"] => {
+            Err("its pod lacks the agent, and has another architecture than the operator. Replace the pod"
+                .to_owned())
+        }
+        ref lines => Err(format!(
+            "the agent has ended with code {}. See the log of its pod",
+            lines.first().unwrap_or(&"none")
+        )),
     }
 }
 
@@ -83,7 +89,8 @@ async fn lend(pooler: &Pooler) -> Result<(), Error> {
     }
     // The container may have restarted meanwhile.
     let is_whole = format!("[ $(wc -c <{path}.part) = {} ]", program.len());
-    pipe(pooler, &[], &format!("cat >/dev/null; {is_whole} && chmod +x {path}.part && mv {path}.part {path}")).await
+    pipe(pooler, &[], &format!("cat >/dev/null; {is_whole} && chmod +x {path}.part && mv {path}.part {path}"))
+        .await
 }
 
 /// Gives bytes to a command, in base64. The role of the poolers also works while an instance refuses clients.

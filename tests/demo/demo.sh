@@ -41,7 +41,7 @@ build() {
     local programs status=0
     "$testbed" build ${REAL:+--real} &
     programs=$!
-    make --no-print-directory operator-program || status=$?
+    make --no-print-directory operator-program ${REAL:+agent-program} || status=$?
     wait "$programs"
     return "$status"
 }

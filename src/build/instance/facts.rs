@@ -1,7 +1,9 @@
 //! The facts that the agents read in the ConfigMap of their shard.
 
 use kube::ResourceExt;
-use multigres_agent::facts::{Claim, Facts, FirstBackup, FirstData, FirstRule, Founding, Single, Standbys, Trial};
+use multigres_agent::facts::{
+    Claim, Facts, FirstBackup, FirstData, FirstRule, Founding, Single, Standbys, Trial,
+};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, RECOVERED, Truth, condition};
 
@@ -14,7 +16,8 @@ const TURN: i64 = 90;
 
 /// The facts of a shard.
 pub fn of(shard: &MultiShard, env: &Environment, known: &ShardFacts) -> Facts {
-    let (spec, status, namespace) = (&shard.spec, shard.status.as_ref(), shard.namespace().unwrap_or_default());
+    let (spec, status, namespace) =
+        (&shard.spec, shard.status.as_ref(), shard.namespace().unwrap_or_default());
     let is_moving = spec.former_repository(status).is_some();
     let retained = if shard.is_initialized() { Vec::new() } else { known.retained.clone() };
     let owner = known.owner.clone().filter(|_| spec.backup.s3.is_some());
@@ -28,7 +31,8 @@ pub fn of(shard: &MultiShard, env: &Environment, known: &ShardFacts) -> Facts {
         database: spec.database.clone(),
         voters: voters(spec).map(|pod| pooler_host(&pod, &namespace, env)).collect(),
         advice: advice(shard).map(str::to_owned),
-        had_backup: status.is_some_and(|it| it.backup.as_ref().is_some_and(|it| it.last_successful.is_some())),
+        had_backup: status
+            .is_some_and(|it| it.backup.as_ref().is_some_and(|it| it.last_successful.is_some())),
         // This is false in a healthy shard, so that it is not left over if the operator is down during a failure.
         others_serve: status
             .is_some_and(|it| it.serving_writes == Truth::True && it.ready_instances < it.desired_instances),
@@ -61,7 +65,10 @@ pub fn first_rule(shard: &MultiShardSpec, coordinator: String) -> FirstRule {
 pub fn first_backup(shard: &MultiShardSpec, job: String) -> FirstBackup {
     let names = shard.in_multigres();
     let annotations = [("table_group", names.table_group), ("shard", names.shard)];
-    FirstBackup { job, annotations: annotations.map(|(key, value)| (key.to_owned(), value.to_owned())).into() }
+    FirstBackup {
+        job,
+        annotations: annotations.map(|(key, value)| (key.to_owned(), value.to_owned())).into(),
+    }
 }
 
 fn voters(shard: &MultiShardSpec) -> impl Iterator<Item = String> {
@@ -74,7 +81,9 @@ fn voters(shard: &MultiShardSpec) -> impl Iterator<Item = String> {
 /// True if the instances of a shard are to create its data.
 fn is_new(shard: &MultiShard) -> bool {
     let recovered = shard.status.as_ref().and_then(|status| condition(&status.conditions, RECOVERED));
-    shard.spec.restore_from.is_none() && !shard.is_initialized() && recovered.is_none_or(|it| it.status != "True")
+    shard.spec.restore_from.is_none()
+        && !shard.is_initialized()
+        && recovered.is_none_or(|it| it.status != "True")
 }
 
 fn advice(shard: &MultiShard) -> Option<&'static str> {
@@ -83,9 +92,13 @@ fn advice(shard: &MultiShard) -> Option<&'static str> {
         let advice = "With backup.ifExists: Require, correct the location of the backups";
         shard.spec.requires_backups().then_some(advice)
     } else if shard.spec.former_repository(shard.status.as_ref()).is_some() {
-        Some("If no backup runs in the new location, return to the former location until this instance has its data")
+        Some(
+            "If no backup runs in the new location, return to the former location until this instance has its data",
+        )
     } else {
-        Some("Make the repository readable. If it is lost, run kubectl multigres backup with --new-repository")
+        Some(
+            "Make the repository readable. If it is lost, run kubectl multigres backup with --new-repository",
+        )
     }
 }
 
@@ -107,7 +120,8 @@ fn single(shard: &MultiShard) -> Option<Single> {
         None if spec.durability_policy.is_single() => Standbys::None,
         None => shard.status.as_ref()?.first_standbys.as_ref().map(|_| Standbys::Joined)?,
     };
-    let pool = spec.voting_pools().find(|pool| first.map_or(pool.replicas > 0, |first| pool.name == *first))?;
+    let pool =
+        spec.voting_pools().find(|pool| first.map_or(pool.replicas > 0, |first| pool.name == *first))?;
     Some(Single {
         pod: names::instance(&spec.names().pool(&pool.name), 0),
         pooler: format!("{}_{}-0", pool.cell, spec.names().pooler_service_id(&pool.name)),

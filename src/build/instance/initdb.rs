@@ -4,8 +4,8 @@ use k8s_openapi::api::core::v1::Container;
 use multigres_crds::v1alpha1::{Initdb, MultiShardSpec, ShardPool};
 
 use crate::build::container::{container, literal};
-use crate::build::{agent, volume};
 use crate::build::volume::{DATA, POOLER_DIR};
+use crate::build::{agent, volume};
 
 /// Name of the init container. `observe/instance.rs` reads its message.
 pub const CHECK_INITDB: &str = "check-initdb";
@@ -13,7 +13,9 @@ pub const CHECK_INITDB: &str = "check-initdb";
 /// The arguments for the data of a new shard.
 pub fn arguments(shard: &MultiShardSpec) -> Vec<String> {
     // The new directory is only backed up. Every instance then starts from this backup.
-    std::iter::once("--no-sync".to_owned()).chain(shard.initdb.as_deref().into_iter().flat_map(of_user)).collect()
+    std::iter::once("--no-sync".to_owned())
+        .chain(shard.initdb.as_deref().into_iter().flat_map(of_user))
+        .collect()
 }
 
 /// The init container that tries the user's settings. A pooler would only repeat its attempt without end.

@@ -10,8 +10,8 @@ use multigres_planner::logins::MONITOR;
 
 use super::parameters::{self, CONFIGURATION_PATH};
 use super::{
-    bucket_check, direct, entry, first_copy, hang, initdb, key_reload, own_image, pgbackrest,
-    pooler_role, recovery, reload, spare_keys, user_name,
+    bucket_check, direct, entry, first_copy, hang, initdb, key_reload, own_image, pgbackrest, pooler_role,
+    recovery, reload, spare_keys, user_name,
 };
 use crate::build::container::{ComponentContainer, NO_PROFILER, container, env, http_get, literal, port};
 use crate::build::digest::digest;
@@ -211,10 +211,7 @@ impl<'a> Pooler<'a> {
         }
         let env = container.env.get_or_insert_default();
         env.extend(self.shared_env(PGBACKREST_OF_POOLERS));
-        env.extend([
-            recovery::archive_timeout(),
-            pgbackrest::no_expiry(),
-        ]);
+        env.extend([recovery::archive_timeout(), pgbackrest::no_expiry()]);
         container.volume_mounts.get_or_insert_default().extend(self.shared_mounts());
         internal_tls::server(container, &self.shard.pods)
     }

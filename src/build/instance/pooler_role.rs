@@ -20,6 +20,3 @@ pub fn statements() -> String {
 pub fn file() -> (&'static str, String) {
     (FILE, format!("begin;\n{};\ncommit;\n", statements()))
 }
-
-#[cfg(test)]
-mod tests;

@@ -17,5 +17,7 @@ pub fn wal_processes(pool: &ShardPool) -> u8 {
     const MOST: u8 = 8;
     const MEMORY_FOR_EACH: i64 = 256 << 20;
     let limit = pool.postgres.resources.limits.get("memory").and_then(Quantity::bytes);
-    limit.and_then(|limit| u8::try_from(limit / MEMORY_FOR_EACH).ok()).map_or(MOST, |count| count.clamp(1, MOST))
+    limit
+        .and_then(|limit| u8::try_from(limit / MEMORY_FOR_EACH).ok())
+        .map_or(MOST, |count| count.clamp(1, MOST))
 }

@@ -35,6 +35,15 @@ fn variable<'a>(container: &'a Value, name: &str) -> Option<&'a str> {
     variables.iter().find(|variable| variable["name"] == name)?["value"].as_str()
 }
 
+/// The container that restores.
+fn first(pod: &Value) -> &Value {
+    pod["initContainers"].as_array().unwrap().last().unwrap()
+}
+
+fn part(container: &Value) -> Value {
+    serde_json::from_str::<Value>(variable(container, "MULTIGRES_AGENT").unwrap()).unwrap()["part"].take()
+}
+
 #[test]
 fn the_repository_of_the_source_is_mounted_read_only() {
     let source = Repository::Volume {
@@ -44,7 +53,7 @@ fn the_repository_of_the_source_is_mounted_read_only() {
         beside: Some([("a".to_owned(), "b".to_owned())].into()),
     };
     let pod = pod(&restore(&shard(&volume()), &from(&json!(null)), &source, &Environment::default()));
-    let (data, backup) = (&pod["initContainers"][0], &pod["containers"][0]);
+    let (data, backup) = (first(&pod), &pod["containers"][0]);
     let claim_of = |container: &Value| {
         let mounts = container["volumeMounts"].as_array().unwrap();
         let mounts: Vec<_> = mounts.iter().filter(|mount| mount["mountPath"] == BACKUP_PATH).collect();
@@ -58,7 +67,7 @@ fn the_repository_of_the_source_is_mounted_read_only() {
     assert_eq!([claim_of(data), claim_of(backup)], [("prod-orders-backup".to_owned(), true), (own, false)]);
     assert_eq!(variable(data, "PGBACKREST_REPO1_PATH"), Some("/backups/old"));
     assert_eq!(variable(backup, "PGBACKREST_REPO1_PATH"), Some("/backups"));
-    assert_eq!(variable(data, "SOURCE_DATABASE"), Some("orders"));
+    assert_eq!(part(data)["data"][1]["sourceDatabase"], "orders");
     let affinity = &pod["affinity"]["podAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"][0];
     assert_eq!(affinity["podAffinityTerm"]["labelSelector"]["matchLabels"], json!({"a": "b"}));
 }
@@ -70,7 +79,7 @@ fn the_settings_of_a_bucket_equal_those_of_poolers() {
         s3.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         let shard = shard(&json!({"s3": s3}));
         let (cluster, database) = (shard.spec.cluster.clone(), shard.spec.database.clone());
-        let mut container = pod(&drill(&shard))["containers"][0].clone();
+        let mut container = pod(&drill(&shard, &Environment::default()))["containers"][0].clone();
         let path = variable(&container, "PGBACKREST_REPO1_PATH").unwrap().to_owned();
         assert!(path.ends_with(&format!("/{cluster}/{database}/multigres")), "{path}");
         container["env"].take()
@@ -102,7 +111,7 @@ fn apparmor_annotations_of_containers_are_omitted() {
     let annotations =
         json!({"container.apparmor.security.beta.kubernetes.io/pgctld": "runtime/default", "team": "a"});
     shard.spec.pools[0].pod_annotations = serde_json::from_value(annotations).unwrap();
-    let manifests = drill(&shard);
+    let manifests = drill(&shard, &Environment::default());
     let job = manifests.iter().find(|manifest| manifest.resource.kind == "Job").unwrap();
     assert_eq!(
         job.pod_template().unwrap()["metadata"]["annotations"],
@@ -111,31 +120,19 @@ fn apparmor_annotations_of_containers_are_omitted() {
 }
 
 #[test]
-fn the_restore_target_becomes_options_of_pgbackrest() {
+fn the_restore_target_reaches_the_agent_as_it_was_written() {
     let source = Repository::of(&shard(&volume()).spec);
-    for (moment, options) in [
-        (json!(null), &["--type=default"][..]),
-        (
-            json!({"time": "2026-11-30T16:03:00.5+02:00"}),
-            &[
-                "--type=time",
-                "--target=2026-11-30 14:03:00.500000+00",
-                "--target-exclusive",
-                "--target-action=promote",
-            ],
-        ),
-        (json!({"lsn": "0/3000000"}), &["--type=lsn", "--target=0/3000000", "--target-action=promote"]),
-        (json!({"name": "noon"}), &["--type=name", "--target=noon", "--target-action=promote"]),
-        (json!({"name": r"bob's \n"}), &["--type=name", r"--target=bob''s \\n", "--target-action=promote"]),
-        (json!({"name": "$(A) $$"}), &["--type=name", "--target=$$(A) $$$$", "--target-action=promote"]),
-        (
-            json!({"backup": "20261130-020003F"}),
-            &["--type=immediate", "--set=20261130-020003F", "--target-action=promote"],
-        ),
+    for (moment, target) in [
+        (json!(null), json!("end")),
+        (json!({"time": "2026-11-30T16:03:00.5+02:00"}), json!({"time": "2026-11-30 14:03:00.500000+00"})),
+        (json!({"lsn": "0/3000000"}), json!({"lsn": "0/3000000"})),
+        (json!({"name": r"bob's \n"}), json!({"name": r"bob's \n"})),
+        // Kubernetes replaces `$$` with `$`.
+        (json!({"name": "$(A) $$"}), json!({"name": "$$(A) $$$$"})),
+        (json!({"backup": "20261130-020003F"}), json!({"backup": "20261130-020003F"})),
     ] {
         let pod = pod(&restore(&shard(&volume()), &from(&moment), &source, &Environment::default()));
-        let expected: Vec<&str> = ["data"].iter().chain(options).copied().collect();
-        assert_eq!(pod["initContainers"][0]["args"], json!(expected), "{moment}");
+        assert_eq!(part(first(&pod))["data"][0], target);
     }
 }
 
@@ -146,7 +143,7 @@ fn the_label_of_a_restore_identifies_its_request() {
         let manifests = restore(&shard(&volume()), from, &source, &Environment::default());
         assert!(manifests.iter().all(|manifest| manifest.label(REQUEST) == Some(&request(from))));
         let job = format!("restore-8a3f-{}", request(from));
-        assert_eq!(variable(&pod(&manifests)["containers"][0], "JOB_ID"), Some(job.as_str()));
+        assert_eq!(part(&pod(&manifests)["containers"][0])["backup"]["job"], job);
         request(from)
     };
     let (one, other) = (from(&json!({"name": "a"})), from(&json!({"name": "b"})));
@@ -161,7 +158,7 @@ fn a_rehearsal_runs_the_wanted_images_with_the_wanted_libraries() {
         "sharedPreloadLibraries": "$libdir/a'b",
     });
     let of: Rehearsal = serde_json::from_value(of).unwrap();
-    let manifests = rehearsal(&shard(&volume()), &of);
+    let manifests = rehearsal(&shard(&volume()), &of, &Environment::default());
     assert!(manifests.iter().all(|manifest| manifest.label(REHEARSAL) == Some(&rehearsal_label(&of))));
     let pod = pod(&manifests);
     let container = &pod["containers"][0];
@@ -170,17 +167,7 @@ fn a_rehearsal_runs_the_wanted_images_with_the_wanted_libraries() {
     let found = [&container["image"], &installer.unwrap()["image"], &pod["imagePullSecrets"][0]["name"]];
     assert_eq!(found, ["postgres:17.7", "pgctld:b", "keys"]);
     let preloads = "session_preload_libraries = ''\nshared_preload_libraries = '$$libdir/a''b'\n";
-    assert_eq!(variable(container, "PRELOADS"), Some(preloads));
-}
-
-/// Kubernetes replaces `$(NAME)` and `$$` in commands, so the script must not contain them.
-#[test]
-fn the_script_contains_no_variables_that_kubernetes_expands() {
-    assert!(!SCRIPT.contains("$$"));
-    let word = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    let replaced =
-        SCRIPT.split("$(").skip(1).filter_map(|rest| rest.split_once(')')).find(|(name, _)| word(name));
-    assert_eq!(replaced, None);
+    assert_eq!(part(container)["rehearse"], preloads);
 }
 
 #[test]
@@ -194,9 +181,11 @@ fn a_job_beside_running_instances_requests_little() {
         let source = Repository::Volume { key: None, claim: "backups".to_owned(), path: None, beside };
         restore(&shard, &from(&json!(null)), &source, &Environment::default())
     };
-    for (manifests, expected) in
-        [(drill(&shard), &modest), (restoring(Some(StringMap::new())), &modest), (restoring(None), &large)]
-    {
+    for (manifests, expected) in [
+        (drill(&shard, &Environment::default()), &modest),
+        (restoring(Some(StringMap::new())), &modest),
+        (restoring(None), &large),
+    ] {
         let pod = pod(&manifests);
         for container in
             ["initContainers", "containers"].iter().filter_map(|list| pod[list].as_array()).flatten()
@@ -213,7 +202,7 @@ fn a_shard_that_comes_back_names_its_volume_and_its_gap() {
         (json!("0/5000000"), json!("copy"));
     let (shard, environment) = (shard(&backup), Environment::default());
     let pod = pod(&recovery(&shard, &environment));
-    assert_eq!(variable(&pod["initContainers"][0], "ACCEPTED_GAP"), Some("0/5000000"));
+    assert_eq!(part(first(&pod))["recover"]["acceptedGap"], "0/5000000");
     let claim =
         shard.build(&environment).into_iter().find(|it| it.name == shard.spec.backup_claim()).unwrap();
     assert_eq!(claim.body["spec"]["volumeName"], "copy");

@@ -55,8 +55,8 @@ fn a_moving_shard_checks_the_new_bucket_and_has_its_backups_in_the_former_place(
 
     let pod = pods(&shard.build(&Environment::default())).remove(0);
     let path = env(container(&pod, "check-bucket"), "PGBACKREST_REPO1_PATH").unwrap();
-    let (_, script) = crate::build::instance::bucket_check::file(&shard.spec, shard.status.as_ref()).unwrap();
-    assert!(script.starts_with(&format!("IS_NEW= MOVES_TO='https://s3 r b{path}'\n")), "{script}");
+    let trial = super::facts::of(&shard, &ShardFacts::default()).trial.unwrap();
+    assert_eq!((trial.is_new, trial.moves_to), (false, Some(format!("https://s3 r b{path}"))));
 }
 
 /// The pods of an instance, and of a restore from the same bucket.

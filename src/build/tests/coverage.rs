@@ -119,9 +119,8 @@ fn voters_spread_without_regard_to_readers() {
     assert_eq!([has_it(voter), has_it(reader)], [false, true]);
 }
 
-/// So the folder of a script tells if an edit restarts pods.
 #[test]
-fn exactly_the_scripts_of_their_folder_are_in_pod_templates() {
+fn no_pod_runs_a_shell_and_each_container_of_the_agent_has_it() {
     let mut manifests = [sample(), every_option(), every_field(), short()].map(|it| rendered(&it)).concat();
     for pgctld in [None, Some("pgctld".to_owned())] {
         let mut shard = multigres_crds::resolve::shards(&sample()).next().unwrap();
@@ -129,12 +128,15 @@ fn exactly_the_scripts_of_their_folder_are_in_pod_templates() {
         shard.spec.pools[0].pgctld_image = pgctld;
         manifests.extend(shard.build(&Environment::default()));
     }
-    let templates: String =
-        manifests.iter().filter_map(Manifest::pod_template).map(Value::to_string).collect();
-    crate::sources::each(|path, script| {
-        if path.starts_with("src/pod/") {
-            let is_included = templates.contains(json!(script).to_string().trim_matches('"'));
-            assert_eq!(is_included, path.starts_with("src/pod/template/"), "{path}");
+    let is_of_agent = |pod: &PodSpec| {
+        pod.init_containers.iter().flatten().next().is_some_and(|it| it.name == agent::INSTALL)
+    };
+    for pod in pods(&manifests) {
+        for container in containers(&pod) {
+            let program = container.command.iter().flatten().next().map_or("", String::as_str);
+            assert!(!program.ends_with("sh"), "{}", container.name);
+            let has_agent = mount_path(container, "agent").is_some() && is_of_agent(&pod);
+            assert_eq!(has_agent, program.ends_with("/multigres-agent"), "{}", container.name);
         }
-    });
+    }
 }

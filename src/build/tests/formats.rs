@@ -37,16 +37,25 @@ fn children() -> [resolve::Children; 3] {
 #[test]
 fn other_templates_or_resolved_values_need_another_format() {
     let (children, mut specs) = (children(), Vec::new());
+    // A workload keeps the image of its agent.
+    let environment = Environment { agent_image: "agent".to_owned(), ..Environment::default() };
     let templates = TEMPLATES.map(|(kind, ..)| {
         let mut templates = Vec::new();
         with_child_type!(kind, K => for child in children.iter().flat_map(resolve::Children::all::<K>) {
             specs.push(json!(child.spec));
-            templates.extend(child.build(&Environment::default()).iter().filter_map(|it| it.pod_template().cloned()));
+            templates.extend(child.build(&environment).iter().filter_map(|it| it.pod_template().cloned()));
         });
         let is_earlier = |format: &i32| {
-            migration::has_earlier_templates(kind, &PodSettings { workload_revision: Some(*format), ..PodSettings::default() })
+            migration::has_earlier_templates(
+                kind,
+                &PodSettings { workload_revision: Some(*format), ..PodSettings::default() },
+            )
         };
-        (kind, (1..=migration::FORMAT).find(|format| !is_earlier(format)).unwrap(), digest(&json!(templates).to_string()))
+        (
+            kind,
+            (1..=migration::FORMAT).find(|format| !is_earlier(format)).unwrap(),
+            digest(&json!(templates).to_string()),
+        )
     });
     assert_eq!(
         (templates, (migration::FORMAT, digest(&json!(specs).to_string()))),

@@ -312,7 +312,7 @@ fn a_pod_is_ready_when_postgresql_accepts_connections() {
         };
         assert_eq!(path(&pgctld.startup_probe), "/live");
         assert_eq!(path(&pgctld.liveness_probe), "/live");
-        // `instance.sh` hides this socket from `/ready` while PostgreSQL accepts no connections.
+        // The agent hides this socket from `/ready` while PostgreSQL accepts no connections.
         assert_eq!(path(&pgctld.readiness_probe), "/ready");
         assert_eq!(env(pgctld, "READINESS_SOCKET"), Some(arg(pgctld, "grpc-socket-file").unwrap()));
         assert_eq!(path(&container(&pod, "multipooler").readiness_probe), "/ready");
@@ -431,6 +431,11 @@ fn the_password_is_mounted_as_a_file_readable_by_its_group() {
 fn the_disruption_budget_allows_one_missing_instance() {
     let manifests = rendered(&sample());
     let shard: MultiShard = all("MultiShard", &manifests).remove(0);
+    let disruption_budget = |shard: &MultiShard, instances| {
+        let facts = ShardFacts { budget: Some(instances), ..ShardFacts::default() };
+        let mut objects = shard_objects(shard, &Environment::default(), &facts).into_iter();
+        objects.find(|it| it.resource.kind == "PodDisruptionBudget").unwrap()
+    };
     for (instances, minimum) in [(6, 5), (2, 1), (1, 0), (0, 0)] {
         let manifest = disruption_budget(&shard, instances);
         let budget: PodDisruptionBudget = serde_json::from_value(manifest.clone().into_body()).unwrap();

@@ -18,12 +18,16 @@ pub fn environment<K: Child>(child: &K, cx: &Context) -> Environment {
     Environment { kept_agent_images, ..cx.environment.clone() }
 }
 
-fn kept(objects: &[(ObjectKey, Observed)], pods: &[(ObjectKey, Observed)], restart: Option<&str>) -> StringMap {
+fn kept(
+    objects: &[(ObjectKey, Observed)],
+    pods: &[(ObjectKey, Observed)],
+    restart: Option<&str>,
+) -> StringMap {
     let set_of = |pod: &ObjectKey| pod.name.rsplit_once('-').map_or_default(|(set, _)| set.to_owned());
     // A StatefulSet whose volumes grow is deleted without its pods, and created again.
-    let orphans = pods.iter().filter(|(pod, _)| objects.iter().all(|(key, _)| {
-        key.kind != "StatefulSet" || key.name != set_of(pod)
-    }));
+    let orphans = pods.iter().filter(|(pod, _)| {
+        objects.iter().all(|(key, _)| key.kind != "StatefulSet" || key.name != set_of(pod))
+    });
     let can_pull = |(key, workload): &&(ObjectKey, Observed)| match key.kind.as_str() {
         "StatefulSet" => !pods.iter().any(|(pod, seen)| {
             key.name == set_of(pod) && seen.instance.as_ref().is_some_and(|it| it.lacks_agent_image)
@@ -35,7 +39,8 @@ fn kept(objects: &[(ObjectKey, Observed)], pods: &[(ObjectKey, Observed)], resta
     let workloads = objects.iter().filter(can_pull).map(|(key, workload)| (key.name.to_string(), workload));
     let image = |(name, object): (String, &Observed)| {
         let agent = object.agent.as_ref()?;
-        (agent.version == VERSION && agent.restarted_at.as_deref() == restart).then(|| (name, agent.image.clone()))
+        (agent.version == VERSION && agent.restarted_at.as_deref() == restart)
+            .then(|| (name, agent.image.clone()))
     };
     workloads.chain(orphans.map(|(pod, seen)| (set_of(pod), seen))).filter_map(image).collect()
 }
@@ -50,18 +55,22 @@ mod tests {
 
     #[test]
     fn a_workload_keeps_its_image_while_that_has_the_same_agent_and_can_be_pulled() {
-        let marks = |version: u32| {
-            json!({"labels": {labels::AGENT: version.to_string()}, "annotations": {agent::IMAGE: "old", RESTARTED_AT: "noon"}})
-        };
+        let marks = |version: u32| json!({"labels": {labels::AGENT: version.to_string()}, "annotations": {agent::IMAGE: "old", RESTARTED_AT: "noon"}});
         let seen = |name: &str, object: Value| {
             (ObjectKey::new(object["kind"].as_str().unwrap(), "ns", name), Observed::project(&object))
         };
         let workload = |kind: &str, marks: Value, ready: i32| {
-            vec![seen("a", json!({"kind": kind, "spec": {"template": {"metadata": marks}}, "status": {"readyReplicas": ready}}))]
+            vec![seen(
+                "a",
+                json!({"kind": kind, "spec": {"template": {"metadata": marks}}, "status": {"readyReplicas": ready}}),
+            )]
         };
         let pod = |reason: &str| {
             let statuses = json!([{"name": agent::INSTALL, "state": {"waiting": {"reason": reason}}}]);
-            vec![seen("a-0", json!({"kind": "Pod", "metadata": marks(VERSION), "status": {"initContainerStatuses": statuses}}))]
+            vec![seen(
+                "a-0",
+                json!({"kind": "Pod", "metadata": marks(VERSION), "status": {"initContainerStatuses": statuses}}),
+            )]
         };
         let set = || workload("StatefulSet", marks(VERSION), 0);
         for (case, objects, pods, restart, is_kept) in [

@@ -25,7 +25,9 @@ impl Wanted {
 
     /// The objects without those that are held.
     pub fn except(mut self, holds: &Holds) -> Self {
-        let is_held = |it: &mut Manifest| holds.kinds.contains(&it.resource.kind.as_str()) || holds.objects.contains(&it.key());
+        let is_held = |it: &mut Manifest| {
+            holds.kinds.contains(&it.resource.kind.as_str()) || holds.objects.contains(&it.key())
+        };
         self.kept.extend(self.manifests.extract_if(.., is_held).map(|manifest| manifest.key()));
         self.kept.extend(holds.objects.iter().cloned());
         self

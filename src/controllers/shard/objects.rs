@@ -51,19 +51,14 @@ pub async fn apply(
     shard_map::pass_on(shard, cx, &mut holds).await;
     holds.kinds.extend(seen.server.is_kept().then_some("Deployment"));
 
-    let is_stopped = pass.is_stopped() || backups::foreign_prefix(shard, cx).is_some();
-    // A reader without data would initialize a new shard, because it does not share the locks of the voters.
-    let readers_wait = !cx.topology.is_absent() && !seen.state.roles.is_led();
-    let adds_none = |manifest: &Manifest| {
-        is_stopped || (readers_wait && pool_of(shard, manifest).is_some_and(ShardPool::has_readers))
+    let growth = Growth {
+        is_stopped: pass.is_stopped() || backups::foreign_prefix(shard, cx).is_some(),
+        readers_wait: !cx.topology.is_absent() && !seen.state.roles.is_led(),
     };
-    let existing = |manifest: &Manifest| present(manifest, |key| cx.objects.get(key));
     let (mut replicas, budget) = sizes(shard, &seen.state, decision);
-    for set in pass.built.iter().filter(|it| adds_none(it)) {
-        if let Some((pool, present)) = pool_of(shard, set).zip(existing(set)) {
-            let wanted = replicas.entry(pool.name.clone()).or_insert(pool.replicas);
-            *wanted = present.min(*wanted);
-        }
+    for (pool, present) in growth.limits(shard, cx, pass.built) {
+        let wanted = replicas.entry(pool.name.clone()).or_insert(pool.replicas);
+        *wanted = present.min(*wanted);
     }
     seen.facts = ShardFacts {
         replicas,
@@ -75,19 +70,50 @@ pub async fn apply(
     // The Service may move during each wait.
     seen.facts.primary = routes::of_primary(shard, cx, &mut holds);
 
-    let objects = shard_objects(shard, &agent::environment(shard, cx), &seen.facts);
+    let mut manifests = shard_objects(shard, &agent::environment(shard, cx), &seen.facts);
     // A shard has no instances until it has its data.
-    let objects = objects.into_iter().filter(|it| restore.trouble.is_none() || it.resource.kind != "StatefulSet");
-    let manifests: Vec<Manifest> = objects.chain(jobs.manifests).collect();
-    let is_new = |it: &&Manifest| adds_pods(it) && adds_none(it) && existing(it).is_none();
-    holds.objects.extend(manifests.iter().filter(is_new).map(Manifest::key));
-    let kept = [jobs.kept, of_leaving_instances(shard, cx, &seen.state), of_former_backups(shard, cx)].concat();
+    manifests.retain(|it| restore.trouble.is_none() || it.resource.kind != "StatefulSet");
+    manifests.append(&mut jobs.manifests);
+    holds.objects.extend(growth.withheld(shard, cx, &manifests));
+    let kept =
+        [jobs.kept, of_leaving_instances(shard, cx, &seen.state), of_former_backups(shard, cx)].concat();
     pass.wanted = Wanted { manifests, kept }.except(&holds);
     pass.apply(shard, cx).await;
     seen.server.note_applied(shard, cx, pass);
     // A drill that cannot start must not block anything else.
     drill::note_attempt(shard, cx, &apply_all(shard, cx, &drill).await.troubles).await;
     (restore, import)
+}
+
+/// The reasons for which a shard gets no further pods and volumes. Those that exist are still updated and replaced.
+struct Growth {
+    is_stopped: bool,
+    /// A reader without data would initialize a new shard, because it does not share the locks of the voters.
+    readers_wait: bool,
+}
+
+impl Growth {
+    fn holds(&self, shard: &MultiShard, manifest: &Manifest) -> bool {
+        let has_readers = pool_of(shard, manifest).is_some_and(ShardPool::has_readers);
+        adds_pods(manifest) && (self.is_stopped || (self.readers_wait && has_readers))
+    }
+
+    /// The pools that must not grow, with their present replicas.
+    fn limits<'s>(
+        &self,
+        shard: &'s MultiShard,
+        cx: &Context,
+        built: &[Manifest],
+    ) -> Vec<(&'s ShardPool, i32)> {
+        let held = built.iter().filter(|it| self.holds(shard, it));
+        held.filter_map(|set| pool_of(shard, set).zip(present(set, |key| cx.objects.get(key)))).collect()
+    }
+
+    /// The objects that must not be created.
+    fn withheld(&self, shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -> Vec<ObjectKey> {
+        let held = manifests.iter().filter(|it| self.holds(shard, it));
+        held.filter(|it| present(it, |key| cx.objects.get(key)).is_none()).map(Manifest::key).collect()
+    }
 }
 
 /// The pool of a StatefulSet.
@@ -114,7 +140,11 @@ async fn about_data(shard: &MultiShard, cx: &Context, state: &ShardState, built:
 }
 
 /// The replicas of the pools and the instances of the disruption budget, while instances may not be added or removed yet.
-fn sizes(shard: &MultiShard, state: &ShardState, decision: &Decision) -> (BTreeMap<String, i32>, Option<i32>) {
+fn sizes(
+    shard: &MultiShard,
+    state: &ShardState,
+    decision: &Decision,
+) -> (BTreeMap<String, i32>, Option<i32>) {
     let is_changing = state.has_work() || state.pools.iter().any(|pool| state.defers_growth(pool));
     let awaits_voter = shard.is_initialized() && state.awaits_voter();
     let replicas = |pool: &Pool| match &decision.action {

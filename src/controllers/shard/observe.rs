@@ -113,7 +113,8 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     state.lacks_room = Box::pin(room::lacking(shard, cx, manifests, &state)).await;
     let nodes = Nodes::of(shard, cx, &state, &labeled).await;
     nodes.add_to(&mut state);
-    Seen { facts: ShardFacts::default(),
+    Seen {
+        facts: ShardFacts::default(),
         state,
         nodes,
         server,

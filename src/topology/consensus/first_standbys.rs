@@ -25,7 +25,8 @@ const NEXT_RULE: &str = "set local multigres.maintenance = on; \
 const KNOWS_OF_STANDBYS: &str = "select pg_catalog.strpos(pg_catalog.pg_read_file('/etc/pgctld/agent.json'), '\"Joining\"') > 0 \
      and coalesce(pg_catalog.strpos(pg_catalog.pg_read_file('/etc/pgctld/single.sh', 0, 9999, true), e'STANDBYS=\\'joining') > 0, true)";
 /// Query: does the rule allow elections?
-const HAS_ELECTIONS: &str = "select exists (select from multigres.current_rule where durability_required_count > 0)";
+const HAS_ELECTIONS: &str =
+    "select exists (select from multigres.current_rule where durability_required_count > 0)";
 /// Condition: the setting for commits is loaded.
 const HAS_STANDBYS: &str = "exists (select from pg_catalog.pg_stat_replication where sync_priority > 0)";
 /// Condition: the checkpointer, which makes commits wait, is at a point where it has seen each reload.
@@ -96,7 +97,8 @@ async fn join(CohortLeader { pooler, rule }: CohortLeader<'_>) -> Result<(), Err
     if sql::execute(pooler, HAS_ELECTIONS.to_owned(), BOUND).await?.as_deref() != Some("t") {
         return Ok(());
     }
-    agent::call(pooler, "membership", &Call::Join(rule.rule_number.unwrap_or_default().coordinator_term)).await
+    agent::call(pooler, "membership", &Call::Join(rule.rule_number.unwrap_or_default().coordinator_term))
+        .await
 }
 
 /// The statements that give the rule of a single instance this cohort, if commits wait for a standby.

@@ -122,7 +122,8 @@ pub trait Backups: Send + Sync {
 impl Backups for Client {
     async fn mark_backups(&self, global: &Access, shard: &MultiShardSpec) -> Result<Option<String>, Error> {
         let poolers = observe_poolers(global, shard).await?;
-        let (owner, former) = (global.tenant.owner_of_backups().to_string(), shard.backup.take_over_from.clone());
+        let (owner, former) =
+            (global.tenant.owner_of_backups().to_string(), shard.backup.take_over_from.clone());
         let claim = Claim { owner, former, ..Claim::default() };
         agent::call(leader_of(&poolers)?.pooler, "mark", &Call::Mark(claim)).await
     }
@@ -187,7 +188,8 @@ impl Access {
             what: "the survey".to_owned(),
             why: "the primary names no segment".to_owned(),
         })?;
-        let found: Listing = agent::finish(primary, SURVEY, Work::Survey(current.timeline, order.recheck)).await?;
+        let found: Listing =
+            agent::finish(primary, SURVEY, Work::Survey(current.timeline, order.recheck)).await?;
         let coverage = found.contents.as_ref().map_or_default(|contents| contents.coverage);
         let mut survey = listing::survey(found, shard, current);
 

@@ -31,7 +31,8 @@ pub enum NotReloaded {
 impl Access {
     /// Makes an instance use a configuration.
     pub async fn reload(&self, id: &PoolerId, wanted: &Configuration) -> Result<(), NotReloaded> {
-        let call = async { agent::call(&self.pooler(id).await?, "reload", &Call::Reload(wanted.clone())).await };
+        let call =
+            async { agent::call(&self.pooler(id).await?, "reload", &Call::Reload(wanted.clone())).await };
         let refusal: Option<String> = call.await.map_err(|error| NotReloaded::Failed(error.to_string()))?;
         refusal.map_or(Ok(()), |why| Err(NotReloaded::Refused(why)))
     }

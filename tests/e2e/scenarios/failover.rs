@@ -21,7 +21,7 @@ use crate::patients::Patients;
 
 /// Asks for a segment as often as PostgreSQL does if its own copy is incomplete. The first answers refer it to that copy.
 const RESTORE_WAL: &str =
-    "sh -c \"for _ in 1 2 3 4; do sh /etc/pgctld/restore_wal.sh \\$0 \\$1 && break; done\"";
+    "sh -c \"for _ in 1 2 3 4; do /agent/multigres-agent restore-wal 1 \\$0 \\$1 && break; done\"";
 
 pub async fn a_deleted_primary_is_replaced(bench: &mut Bench) -> anyhow::Result<()> {
     let (cluster, _) = bench.cluster().await?;
@@ -73,7 +73,8 @@ async fn diverged_wal_is_kept(cluster: &Cluster, pod: &str, segment: &str) -> an
     let timeline = u32::from_str_radix(&segment[..8], 16)?;
     let fork = format!("{}/{}000028", &segment[8..16], &segment[22..]);
     let script = format!(
-        "mkdir -p /data/diverged/data/pg_wal && cd /data/diverged/data && mv /data/fetched pg_wal/{segment} \
+        "export MULTIGRES_AGENT_ROOT=/data/diverged; mkdir -p /data/diverged/data/pg_data/pg_wal \
+         && cd /data/diverged/data/pg_data && mv /data/fetched pg_wal/{segment} \
          && touch -d @0 postmaster.opts && echo {timeline} {fork} >pg_wal/000000FF.history \
          && {RESTORE_WAL} {segment} cut 2>&1; rm -r /data/diverged"
     );

@@ -9,7 +9,7 @@ use crate::episode::Episode;
 /// Runs the programs of pgctld's checks as pgctld finds them, while Perl cannot start. Debian's wrappers would keep a
 /// quarter of a core busy in each instance.
 const WITHOUT_PERL: &str =
-    "export PATH=/etc/pgctld:$PATH PERL5OPT=-Mabsent; pg_isready -h /data/pg_sockets && psql --version";
+    "export PATH=/agent/postgres:$PATH PERL5OPT=-Mabsent; pg_isready -h /data/pg_sockets && psql --version";
 
 /// A cluster comes online after one `kubectl apply`, and the status never reports that writes are served before
 /// they are.

@@ -69,7 +69,10 @@ impl Importer<'_> {
             return Some(false);
         }
         let import = Import { shard, from, source: sources.first().map(AsRef::as_ref), task: Task::Release };
-        let applied = cx.applier.ensure(&import.job(&cx.environment)?, &OwnerReference::to(shard), Cached::Absent).await;
+        let applied = cx
+            .applier
+            .ensure(&import.job(&cx.environment)?, &OwnerReference::to(shard), Cached::Absent)
+            .await;
         matches!(applied, Err(ApplyError::NamespaceTerminating(_))).then_some(false)
     }
 }

@@ -104,7 +104,8 @@ pub async fn proven(
     if !change.awaits_trial(confirmed, is_refused) {
         return None;
     }
-    stored(maps.get(&shard.spec.names().pg_hba()).await.ok()?).filter(|stored| change.may_keep(&stored.digest))
+    stored(maps.get(&shard.spec.names().pg_hba()).await.ok()?)
+        .filter(|stored| change.may_keep(&stored.digest))
 }
 
 /// Compares the last answers of the instances with the spec.

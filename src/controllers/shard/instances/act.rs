@@ -15,10 +15,10 @@ use super::nodes::Nodes;
 use super::task::Running;
 use super::{Task, commits, failover, long_steps};
 use crate::build::{Manifest, ShardFacts, shard_objects};
-use crate::controllers::child::{agent, upgrade};
 use crate::client;
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, objects, topology, volumes};
+use crate::controllers::child::{agent, upgrade};
 use crate::controllers::shard::clients::routes;
 use crate::controllers::shard::logins::superuser::{self, Review};
 use crate::controllers::shard::observe::Seen;
@@ -307,11 +307,8 @@ impl Actor<'_> {
             facts.replicas.insert(pool.name.clone(), replicas);
             let mut built = shard_objects(self.shard, &agent::environment(self.shard, self.cx), &facts);
             upgrade::hold(self.shard, self.cx, &mut built);
-            return objects::apply(self.shard, self.cx, built.iter().filter(|it| it.key() == key))
-                .await
-                .troubles
-                .pop()
-                .map_or(Ok(true), Err);
+            built.retain(|it| it.key() == key);
+            return objects::apply(self.shard, self.cx, &built).await.troubles.pop().map_or(Ok(true), Err);
         }
         // A pool that has left the spec has no manifest.
         let Some(set) =

@@ -50,9 +50,12 @@ fn is_of(place: &Place, shard: &MultiShardSpec) -> bool {
 /// The backups, oldest first, without a first one that has failed its verification.
 pub fn backups(info: &Info) -> Result<Vec<StoredBackup>, Fault> {
     match info.state() {
-        State::WithBackups | State::WithoutBackups => {
-            Ok(info.backup.iter().filter(|one| one.annotated("unreadable").is_none()).filter_map(backup).collect())
-        }
+        State::WithBackups | State::WithoutBackups => Ok(info
+            .backup
+            .iter()
+            .filter(|one| one.annotated("unreadable").is_none())
+            .filter_map(backup)
+            .collect()),
         State::Absent | State::WithoutIndex => Err(Fault::Missing),
         State::Undecipherable => {
             let why = "its encryption key is wrong or missing, or its index is damaged; put the first key into the \
@@ -73,7 +76,10 @@ fn checked(mut backups: Vec<StoredBackup>, contents: &Contents) -> Result<Vec<St
         return Err(Fault::Unusable(format!("the files of backup {} cannot be checked", unknown.id)));
     }
     let all = || contents.backups.iter();
-    mark_lost(&mut backups, all().filter(|(_, files)| !files.has_manifest).map(|(id, _)| id.clone()).collect());
+    mark_lost(
+        &mut backups,
+        all().filter(|(_, files)| !files.has_manifest).map(|(id, _)| id.clone()).collect(),
+    );
     mark_damaged(&mut backups, &all().map(|(id, files)| (id.clone(), files.bytes)).collect());
     Ok(backups)
 }
@@ -99,31 +105,47 @@ fn backup(backup: &Backup) -> Option<StoredBackup> {
 
 #[cfg(test)]
 mod tests {
+    use multigres_planner::backup::wal::WalFiles;
+    use serde_json::json;
+
     use super::*;
 
+    fn found(
+        code: u8,
+        system: u64,
+        contents: Result<serde_json::Value, &str>,
+    ) -> Result<Vec<StoredBackup>, Fault> {
+        let (segment, position) = ("000000010000000000000002", "0/2000028");
+        let backup = json!({
+            "label": "F", "archive": {"stop": segment}, "lsn": {"start": position, "stop": position}, "timestamp": {"stop": 1},
+        });
+        let info = json!({"repo": [{"status": {"code": code, "message": "a\nb\nc"}}], "db": [{"system-id": 7}], "backup": [backup]});
+        let contents = contents
+            .map(|it| Contents { backups: serde_json::from_value(it).unwrap(), ..Contents::default() });
+        usable(&Listing {
+            place: Place::default(),
+            system,
+            ancestors: [].into(),
+            queued: WalFiles::default(),
+            kept: WalFiles::default(),
+            info: Ok(serde_json::from_value(info).unwrap()),
+            contents: contents.map_err(str::to_owned),
+        })
+    }
+
     #[test]
-    fn the_script_lists_runs_of_complete_files() {
-        let script = include_str!("../../../pod/live/backups/survey.sh").split_once("with_status").unwrap().0;
-        let (sum, name) = ("a".repeat(40), |segment| WalFile { timeline: 1, segment: Some(segment) });
-        let suffixes = [
-            "-SUM.zst",
-            "-SUM",
-            "-SUM.zst.pgbackrest.tmp",
-            ".partial-SUM.zst",
-            ".00000028.backup",
-            "-SUM.gz",
-        ];
-        let files = (255..)
-            .zip(suffixes)
-            .map(|(at, suffix)| format!("17-1/x/{}{}", name(at), suffix.replace("SUM", &sum)));
-        let mut bash = std::process::Command::new("bash");
-        bash.args(["-c", &format!(r#"{script} printf '%s\n' "$@" | runs archived"#), "survey"]);
-        let output = bash.args(files).arg("17-1/00000002.history").output().unwrap().stdout;
-        let archived = Listing(str::from_utf8(&output).unwrap()).survey(name(0), false).archived;
-        let history = WalFile::history(2);
-        assert_eq!(
-            archived,
-            WalFiles([(name(255), name(256)), (name(260), name(260)), (history, history)].into())
-        );
+    fn a_backup_counts_only_if_it_is_of_this_database_and_its_files_were_seen() {
+        let files = |has_manifest: bool| Ok(json!({"F": {"has_manifest": has_manifest, "bytes": 0}}));
+        let is_lost = |has_manifest| found(0, 7, files(has_manifest)).unwrap()[0].is_lost;
+        assert_eq!([is_lost(true), is_lost(false)], [false, true]);
+        assert_eq!(found(1, 7, Err("no directory")), Err(Fault::Missing));
+        for (result, why) in [
+            (found(0, 8, files(true)), "it has the backups of another database"),
+            (found(0, 7, Ok(json!({}))), "the files of backup F cannot be checked"),
+            (found(0, 7, Err("no answer")), "no answer"),
+            (found(99, 7, files(true)), "a b"),
+        ] {
+            assert_eq!(result, Err(Fault::Unusable(why.to_owned())));
+        }
     }
 }

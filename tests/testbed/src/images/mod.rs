@@ -129,13 +129,15 @@ impl Image {
         Self::new("pgbouncer", ["debian"]).on_debian(&layer::PGBOUNCER, "")
     }
 
-    /// `localhost/multigres/multigres-operator:dev` with a binary that may be dynamically linked.
+    /// `localhost/multigres/multigres-operator:dev` with a binary that may be dynamically linked. It also has the
+    /// agent that `make agent-program` has put beside that binary. Earlier releases have none.
     pub fn operator(binary: PathBuf) -> Self {
+        let agent = binary.with_file_name("multigres-agent-static");
         let mut image = Self::new("multigres-operator", ["dev"])
             .on_debian(&layer::MULTIGRES, "65532")
-            .with(Source::Binary(binary), "multigres-operator");
-        image.settings.entrypoint = vec!["/multigres-operator".to_owned()];
-        image
+            .with(Source::Binary(binary), "usr/local/bin/multigres-operator");
+        image.settings.entrypoint = vec!["/usr/local/bin/multigres-operator".to_owned()];
+        if agent.exists() { image.with(Source::Binary(agent), "usr/local/bin/multigres-agent") } else { image }
     }
 
     /// PostgreSQL 15 of Debian 12 with the directories of the official image: `docker.io/library/postgres:TAG`.
