@@ -1,16 +1,18 @@
 //! The two servers of an import, and its Job as a process.
 
 use std::fs::{self, File};
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use multigres_crds::v1alpha1::MultiShard;
-use multigres_operator::build::import::Import;
-use multigres_planner::import::{Found, Record, STATE, Stage, Task};
+use multigres_agent::settings::{Import, VARIABLE};
+use multigres_crds::v1alpha1::StringMap;
+use multigres_planner::import::{Found, PATIENCE_SECONDS, Record, STATE, Stage, Task};
+use multigres_planner::logins::{self, settings_of_superuser};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
-use serde_json::{Value, from_value, json};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio_postgres::{Client, Config, NoTls};
 
@@ -18,6 +20,8 @@ use crate::postgres::{Running, Server};
 
 pub const PASSWORD: &str = r"se:cr\et'1";
 pub const SOURCE: &str = "the shop";
+/// The directory with the agent's statements.
+pub const SQL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/jobs/import/sql");
 const TARGET: &str = "users_db";
 /// Only the users of an import need a password.
 const ACCESS: &str = "local all mover,multigres_import scram-sha-256\nlocal all all trust\nhostssl all mover 127.0.0.0/8 scram-sha-256\n";
@@ -32,9 +36,8 @@ pub struct Ends {
     running: [Option<Running>; 2],
     pub source: Server,
     pub target: Server,
-    pub shard: MultiShard,
-    /// Variables that replace those of the Job.
-    pub variables: Vec<(&'static str, String)>,
+    /// The settings of each Job, apart from its task.
+    pub settings: Import,
     directory: TempDir,
 }
 
@@ -86,23 +89,33 @@ impl Ends {
         )
         .unwrap();
         psql(&target, "postgres", "postgres", &["-c", &format!("create database {TARGET}")]).unwrap();
-        let cluster = serde_saphyr::from_str(include_str!("../samples/two-cells.yaml")).unwrap();
-        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
-        shard.spec.import_from = from_value(json!({"method": method, "secretRef": {"name": "old"}})).unwrap();
-        let roles = json!([{"name": "app", "access": "readWrite"}]);
-        shard.spec.database_record.as_mut().unwrap().roles = from_value(roles).unwrap();
-        let ends = Self {
-            running: running.map(Some),
-            source,
-            target,
-            shard,
-            variables: Vec::new(),
-            directory: tempfile::tempdir().unwrap(),
+        let directory = tempfile::tempdir().unwrap();
+        let settings = Import {
+            task: Task::Copy,
+            request: request(method),
+            is_logical: method == "Logical",
+            converts: false,
+            checksums: true,
+            accepts_changes: false,
+            database: TARGET.to_owned(),
+            // The first voter is down.
+            target_hosts: vec![
+                directory.path().join("absent").display().to_string(),
+                target.host().to_owned(),
+            ],
+            roles: vec!["app".to_owned()],
+            volume_bytes: 1 << 30,
+            source_database: None,
+            source_hosts: Vec::new(),
+            statements: format!("{}; {}", logins::ACCESS, settings_of_superuser(&StringMap::new())),
+            patience: PATIENCE_SECONDS,
+            last_slot: None,
         };
-        for directory in ["secrets/source", "secrets/multigres", "memory", "bin"] {
+        let ends = Self { running: running.map(Some), source, target, settings, directory };
+        for directory in ["var/run/secrets/source", "var/run/secrets/multigres", "dev/shm", "multigres/bin"] {
             fs::create_dir_all(ends.file(directory)).unwrap();
         }
-        fs::write(ends.file("secrets/multigres/password"), "unused").unwrap();
+        fs::write(ends.file("var/run/secrets/multigres/password"), "unused").unwrap();
         for (key, value) in
             [("host", ends.source.host()), ("username", "mover"), ("dbname", SOURCE), ("password", PASSWORD)]
         {
@@ -128,8 +141,7 @@ impl Ends {
             "create schema multigres; create table multigres.own (); create role multigres_pooler superuser",
         );
         self.set_key("username", "postgres");
-        self.shard.spec.import_from =
-            from_value(json!({"method": method, "secretRef": {"name": "old"}})).unwrap();
+        (self.settings.request, self.settings.is_logical) = (request(method), method == "Logical");
     }
 
     fn script(&self, server: &Server, database: &str, sql: &str) -> String {
@@ -169,7 +181,7 @@ impl Ends {
             let output = dump.env("PGTZ", "GMT").env_remove("PGPORT").output().unwrap();
             assert!(output.status.success(), "{output:?}");
             let schema = String::from_utf8(output.stdout).unwrap();
-            let rows = self.script(server, database, &[include_str!("contents.sql"), probe].concat());
+            let rows = self.script(server, database, &[include_str!("../contents.sql"), probe].concat());
             let is_noise = |line: &str| {
                 line.is_empty() || line.starts_with(['-', '\\']) || line.contains("TRIGGER multigres_import_")
             };
@@ -206,7 +218,7 @@ impl Ends {
     pub async fn fail_over(&mut self) {
         self.running[1] = None;
         fs::write(self.target.file("standby.signal"), "").unwrap();
-        fs::remove_file(self.file("memory/source.pgpass")).unwrap();
+        fs::remove_file(self.file("dev/shm/source.pgpass")).unwrap();
         self.running[1] = Some(self.target.start(TARGET_SETTINGS).await.unwrap().0);
         assert_eq!(self.at_target("select pg_promote()"), "t");
     }
@@ -229,7 +241,7 @@ impl Ends {
     /// Starts a task, and waits until it has begun a step or has passed it.
     pub fn spawn_until(&self, task: Task, step: &str) -> Job {
         let (earlier, job) = (self.log().len(), self.spawn(task));
-        let has_begun = |step| self.log()[earlier..].contains(&format!(": {step}\n"));
+        let has_begun = |step| self.log()[earlier..].contains(&format!("import: {step}\n"));
         self.until(step, || has_begun(step) || has_begun("follow the source") || job.code().is_some());
         job
     }
@@ -240,37 +252,37 @@ impl Ends {
 
     /// Writes a key of the source's Secret, as `echo` would.
     pub fn set_key(&self, key: &str, value: &str) {
-        fs::write(self.file("secrets/source").join(key), format!("{value}\n")).unwrap();
+        fs::write(self.file("var/run/secrets/source").join(key), format!("{value}\n")).unwrap();
     }
 
-    /// Starts the container of the Job, with the paths of this test.
+    /// A host without a server.
+    pub fn absent(&self) -> String {
+        self.file("absent").display().to_string()
+    }
+
+    /// Runs shell commands before a program of the Job, whose path is in `$real`. Returns the file that does so.
+    pub fn intercept(&self, program: &str, commands: &str) -> PathBuf {
+        let (file, real) = (self.file("multigres/bin").join(program), self.target.programs().join(program));
+        fs::write(
+            &file,
+            format!("#!/bin/bash\nreal='{}'\n{commands}\nexec \"$real\" \"$@\"\n", real.display()),
+        )
+        .unwrap();
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).unwrap();
+        file
+    }
+
+    /// Starts the container of the Job.
     pub fn spawn(&self, task: Task) -> Job {
-        let from = self.shard.spec.import_from.as_deref().unwrap();
-        let job = Import { shard: &self.shard, from, source: None, task }.job().unwrap();
-        let container = &job.pod_template().unwrap()["spec"]["containers"][0];
-        let root = self.directory.path().display();
-        let text = |value: &Value| {
-            let text = value
-                .as_str()
-                .unwrap_or_default()
-                .replace("$$", "$")
-                .replace("=/data/", &format!("={root}/"));
-            text.replace("/var/run/", &format!("{root}/")).replace("/dev/shm", &format!("{root}/memory"))
-        };
-        let mut words =
-            ["command", "args"].iter().flat_map(|list| container[list].as_array().unwrap()).map(text);
-        let mut command = Command::new(words.next().unwrap());
-        let variables = container["env"].as_array().unwrap().iter();
-        command
-            .args(words)
-            .envs(variables.map(|variable| (text(&variable["name"]), text(&variable["value"]))));
         let log = File::options().create(true).append(true).open(self.file("log")).unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_multigres-agent"));
         command
-            .env("PATH", format!("{root}/bin:{}:/usr/bin:/bin", self.target.programs().display()))
-            .env("TARGET_HOSTS", format!("/absent,{}", self.target.host()))
-            .env("LAST_WORDS", self.file("words"))
-            .envs(self.variables.clone())
-            .env_remove("PGPORT")
+            .arg("import")
+            .env_clear()
+            .env("MULTIGRES_AGENT_ROOT", self.directory.path())
+            .env(VARIABLE, json!(Import { task, ..self.settings.clone() }).to_string())
+            .env("PATH", format!("{}:/usr/bin:/bin", self.target.programs().display()))
+            .env("LANG", "C")
             .stdout(log.try_clone().unwrap())
             .stderr(log);
         Job(command.process_group(0).spawn().unwrap())
@@ -286,7 +298,7 @@ impl Ends {
         self.until("the Job ends", || job.code().is_some());
         match job.code().unwrap() {
             0 => Ok(()),
-            code => Err((code, fs::read_to_string(self.file("words")).unwrap())),
+            code => Err((code, fs::read_to_string(self.file("dev/termination-log")).unwrap())),
         }
     }
 
@@ -334,6 +346,10 @@ impl Ends {
             assert_eq!(self.at_source(&digest), self.at_target(&digest), "{relation}");
         }
     }
+}
+
+fn request(method: &str) -> Value {
+    json!({"method": method, "secretRef": {"name": "old"}})
 }
 
 /// The output of psql, or its errors.

@@ -1,4 +1,4 @@
-//! The script of imports, between real servers.
+//! Whole imports, also with failures at either end.
 
 mod cases;
 mod ends;
@@ -9,14 +9,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime};
 use std::{fs, iter, thread};
 
+use multigres_agent::REFUSED;
 use multigres_certs::Authority;
-use multigres_crds::v1alpha1::ImportVerification;
 use multigres_planner::import::{Stage, Task, end};
 
 use self::ends::{Ends, PASSWORD, SOURCE, psql};
 
-/// The exit code after which a Job makes no further attempt.
-const REFUSED: i32 = 75;
 /// Number of the things that an import adds to its source.
 const TRACES: &str =
     "select (select count(*) from pg_replication_slots) + (select count(*) from pg_publication)";
@@ -84,7 +82,7 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
         update pg_database set datcollate = 'POSIX' where datname = current_database()",
     );
     ends.restart_source("wal_level = replica").await;
-    ends.shard.spec.pools[0].data_volume_claim_template.resources.requests.storage = Some("1Mi".into());
+    ends.settings.volume_bytes = 1 << 20;
     let (code, words) = ends.run(Task::Copy).unwrap_err();
     assert_eq!(code, REFUSED, "{words}");
     for problem in [
@@ -119,7 +117,7 @@ async fn a_cutover_under_writes_loses_none() {
         let moved = scope.spawn(|| {
             follow(&ends);
             // A new primary has no password for the source.
-            fs::remove_file(ends.file("memory/source.pgpass")).unwrap();
+            fs::remove_file(ends.file("dev/shm/source.pgpass")).unwrap();
             ends.at_source("select pg_terminate_backend(active_pid) from pg_replication_slots");
             let first = ends.spawn(Task::Cutover);
             ends.until("the fence closes", || ends.log().contains("wait for the last changes"));
@@ -137,7 +135,7 @@ async fn a_cutover_under_writes_loses_none() {
     ends.assert_equal_data();
     assert!(order(&ends).unwrap_err().contains("read-only"));
     assert_eq!([ends.at_source(TRACES), ends.at_target("select count(*) from pg_subscription")], ["0", "0"]);
-    assert!(!ends.file("memory/source.pgpass").exists());
+    assert!(!ends.file("dev/shm/source.pgpass").exists());
     let record = ends.record().unwrap();
     for text in [ends.log(), ends.target.log(), ends.source.log(), format!("{record:?}")] {
         assert!(!text.contains("se:cr") && !text.contains(r"se\:cr"), "{text}");
@@ -172,8 +170,9 @@ async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
         order(&ends).unwrap();
     }
     follow(&ends);
-    let cutover = include_str!("../../src/pod/jobs/import/cutover.sh").split("run '").skip(1);
-    for step in cutover.map(|rest| rest.split_once('\'').unwrap().0).chain(["remove the subscription"]) {
+    let cutover = include_str!("../../../src/jobs/import/cutover.rs").split(".step(\"").skip(1);
+    assert!(cutover.clone().count() > 10);
+    for step in cutover.map(|rest| rest.split_once('"').unwrap().0).chain(["remove the subscription"]) {
         drop(ends.spawn_until(Task::Cutover, step));
         // The copy must have this order too, unless the fence refuses it.
         let _ = order(&ends);
@@ -187,7 +186,7 @@ async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
 #[tokio::test]
 async fn after_a_failover_the_cutover_finds_a_skipped_update() {
     let Some(mut ends) = Ends::start("Logical").await else { return };
-    ends.shard.spec.import_from.as_mut().unwrap().verify = Some(ImportVerification::Counts);
+    ends.settings.checksums = false;
     let first_copy = ends.spawn_until(Task::Copy, "follow the source");
     ends.until("the subscription runs", || ends.record().unwrap().lag_bytes.is_some());
     ends.fail_over().await;
@@ -238,7 +237,7 @@ async fn text_is_converted_to_the_encoding_of_the_copy() {
     let recreate =
         ["-c", "drop database users_db", "-c", "create database users_db encoding LATIN1 template template0"];
     psql(&ends.target, "postgres", "postgres", &recreate).unwrap();
-    ends.shard.spec.import_from.as_mut().unwrap().convert = Some(true);
+    ends.settings.converts = true;
     follow(&ends);
     ends.fail_over().await;
     ends.at_source("insert into events values (0, 'é')");
@@ -285,7 +284,7 @@ async fn a_copy_that_differs_does_not_take_over_and_can_be_given_up() {
     assert_eq!((ends.at_source(TRACES).as_str(), record.slot, record.leftovers), ("0", None, None));
 
     follow(&ends);
-    ends.set_key("host", "/absent");
+    ends.set_key("host", &ends.absent());
     ends.run(Task::Release).unwrap();
     assert_eq!(ends.at_target("insert into orders default values returning id"), "2002");
     assert!(

@@ -70,8 +70,9 @@ fn import(ends: &mut Ends, method: &str, cases: &[Case]) {
     let part = |name: &str| cases.iter().flat_map(|case| case.part(name)).collect::<Vec<_>>().join("\n");
     ends.reset(method);
     let exclude = cases.iter().find_map(|case| case.setting("exclude"));
-    ends.shard.spec.import_from.as_mut().unwrap().exclude =
-        exclude.map(|text| serde_json::from_str(text).unwrap());
+    if let Some(exclude) = exclude {
+        ends.settings.request["exclude"] = serde_json::from_str(exclude).unwrap();
+    }
     ends.source_script(&part(""));
     let expected: Vec<_> = cases.iter().filter_map(|case| case.outcome(method)).collect();
     let check = |verb: &str, message: &str| {
