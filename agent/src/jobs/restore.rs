@@ -15,7 +15,7 @@ use multigres_agent::facts::Claim;
 use multigres_agent::settings::{Adoption, Part, Restore, Target};
 
 use super::Steps;
-use crate::paths::{BACKUP_SETTINGS, POSTMASTER, VOLUME};
+use crate::paths::{BACKUP_SETTINGS, DATA_SETTINGS, VOLUME};
 use crate::postgres::private::{self, ARCHIVING, Private};
 use crate::postgres::server;
 use crate::postgres::settings::RESTORE_COMMAND;
@@ -63,8 +63,7 @@ impl Job {
     }
 
     fn prepare(&self) -> Result<()> {
-        // An earlier container may have left this lock, and another process may have its number now.
-        POSTMASTER.remove()?;
+        server::remove_stale_locks()?;
         self.server.directory.make_directory()?;
         VOLUME.join("pgbackrest").make_directory()?;
         BACKUP_SETTINGS.put("")
@@ -130,7 +129,7 @@ impl Job {
     ) -> Result<T> {
         // The ConfigMap still has the parameters of the former image.
         if let Part::Rehearse(preloads) = &self.settings.part {
-            crate::paths::DATA_SETTINGS.append(format!("\n{preloads}\n"))?;
+            DATA_SETTINGS.append(format!("\n{preloads}\n"))?;
         }
         start(&[further, &[(RESTORE_COMMAND, &wal::restore_command(self.settings.wal_processes))]].concat())
     }

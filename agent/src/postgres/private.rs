@@ -12,7 +12,7 @@ use super::session::{Session, local};
 use super::settings::{effective, remove_overrides};
 use super::{SUPERUSER, server};
 use crate::paths::{DATA_SETTINGS, PORT, SOCKETS};
-use crate::repository::Repository;
+use crate::repository::{Repository, new_label, succeeded};
 use crate::system::files::Files;
 use crate::system::programs::Run;
 
@@ -105,6 +105,12 @@ impl Private {
         Ok(super::last_error(&self.log().tail(1 << 20)?))
     }
 
+    /// Creates its repository. Nothing was archived when its timelines began.
+    pub fn create_repository(&self) -> Result<()> {
+        succeeded(self.repository.command(&["stanza-create"]).env("PGOPTIONS", session_options()?).ended()?)?;
+        data::histories()?.into_iter().try_for_each(|history| self.repository.push(history))
+    }
+
     /// Takes a full backup of it, which archives its WAL. Returns the name of the backup.
     pub fn back_up(
         &self,
@@ -121,8 +127,7 @@ impl Private {
         );
         let ended = backup.arg("backup").env("PGOPTIONS", session_options()?).within(limit)?;
         say!("{}", ended.said());
-        crate::repository::new_label(&crate::repository::succeeded(ended)?.text())
-            .context("pgBackRest names no backup")
+        new_label(&succeeded(ended)?.text()).context("pgBackRest names no backup")
     }
 }
 

@@ -4,7 +4,9 @@ mod backup;
 pub mod places;
 mod survey;
 
+use std::io::{BufRead, BufReader};
 use std::path::Path;
+use std::process::Stdio;
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
@@ -51,6 +53,11 @@ fn answer(call: Call) -> Result<Value> {
         Call::Reload(wanted) => json!(configuration::reload(&wanted)?),
         Call::Join(term) => json!(consensus::join(term)?),
     })
+}
+
+/// A result whose error fits into a status.
+fn told<T>(result: Result<T>) -> Result<T, String> {
+    result.map_err(|error| format!("{error:#}").chars().take(500).collect())
 }
 
 /// Does some work in its directory.
@@ -107,12 +114,16 @@ fn last_commit(repository: &Repository, directory: &Path, segments: &[WalFile]) 
             .get(segment, &copy)?
             .then_some(())
             .with_context(|| format!("the archive has no {segment}"))?;
-        // pg_waldump fails at a record that continues in the next segment.
-        let records =
-            in_english("pg_waldump").env("TZ", "UTC").arg("--rmgr=Transaction").arg(&copy).ended()?.text();
+        let mut dump = in_english("pg_waldump");
+        let mut dump = dump.arg("--rmgr=Transaction").arg(&copy).stdout(Stdio::piped()).start()?;
+        // The text is larger than the segment, and counts toward the memory of PostgreSQL.
+        let records = BufReader::new(dump.stdout.take().context("pg_waldump has no output")?).lines();
+        let time = records.map_while(Result::ok).filter_map(|record| time_of_commit(&record)).last();
+        // It fails at a record that continues in the next segment.
+        dump.wait()?;
         copy.remove()?;
-        if let Some(time) = records.lines().rev().find_map(time_of_commit) {
-            return Ok(Some(time));
+        if time.is_some() {
+            return Ok(time);
         }
     }
     Ok(None)

@@ -109,7 +109,7 @@ pub fn work(directory: &Path) -> Result<i32> {
         kill_current_process_group(Signal::KILL)
     });
     let work = serde_json::from_reader(File::open(directory.join(WORK))?)?;
-    let result = super::perform(work, directory).map_err(|error| format!("{error:#}"));
+    let result = super::told(super::perform(work, directory));
     let _ = directory.join(RESULT).put(serde_json::to_vec(&result)?);
     kill_current_process_group(Signal::KILL)?;
     Ok(0)

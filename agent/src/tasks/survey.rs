@@ -5,6 +5,8 @@
 mod turns;
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStringExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -14,6 +16,7 @@ use multigres_agent::info::Info;
 use multigres_agent::wal::{History, WalFile, WalFiles};
 
 use self::turns::{Directory, Item, Memory, Plan};
+use super::told;
 use crate::paths::at;
 use crate::postgres::data::{self, Control};
 use crate::repository::archive::{self, ROOT};
@@ -29,10 +32,7 @@ pub fn run(repository: Repository, directory: &Path, timeline: u32, recheck: Rec
     // The next pod gets the key that the Secret has now, so that one must open the repository.
     let key = at("/var/run/secrets/encryption/key");
     if key.has()? {
-        repository = repository.with(
-            "REPO1_CIPHER_PASS",
-            <std::ffi::OsString as std::os::unix::ffi::OsStringExt>::from_vec(key.bytes()?),
-        );
+        repository = repository.with("REPO1_CIPHER_PASS", OsString::from_vec(key.bytes()?));
     }
     let place = Place {
         path: configured("repo1-path")?,
@@ -45,11 +45,9 @@ pub fn run(repository: Repository, directory: &Path, timeline: u32, recheck: Rec
     let ancestors = if timeline == 1 { History::new() } else { data::history(WalFile::history(timeline))? };
     let [queued, kept] = ["ready", "done"].map(data::with_status);
     let (queued, kept) = (WalFiles::from_iter(queued?), WalFiles::from_iter(kept?));
-    let info = repository.info().map_err(|error| format!("{error:#}"));
+    let info = told(repository.info());
     let survey = Survey { repository, recheck, memory: &directory.join(".listed.json") };
-    let list = |info: &Info| {
-        survey.contents(info, &format!("{place:?} {system} {timeline}")).map_err(|error| format!("{error:#}"))
-    };
+    let list = |info: &Info| told(survey.contents(info, &format!("{place:?} {system} {timeline}")));
     let contents = info.as_ref().map_err(String::clone).and_then(list);
     Ok(Listing { place, system, ancestors, queued, kept, info, contents })
 }

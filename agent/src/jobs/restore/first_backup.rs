@@ -48,7 +48,7 @@ impl Job {
         let label = if let Some(label) = own()? {
             label
         } else {
-            self.repository().create()?;
+            self.server.create_repository()?;
             self.server.back_up(backup, None)?
         };
         if let Some(findings) = self.repository().verify(&label)? {

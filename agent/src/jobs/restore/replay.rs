@@ -8,6 +8,7 @@ use anyhow::{Context, Error, Result, anyhow, bail, ensure};
 use multigres_agent::info::{Info, State};
 use multigres_agent::settings::{Part, Target};
 use multigres_agent::wal::{Position, WalFile};
+use rustix::process::{WaitOptions, wait};
 
 pub use self::log::Log;
 use super::recovery::SILENCE;
@@ -219,6 +220,8 @@ impl Job {
                     }
                     since = Instant::now();
                 }
+                // The first process of a container inherits one process for each segment that is fetched ahead.
+                while let Ok(Some(_)) = wait(WaitOptions::NOHANG) {}
                 pause(50);
             }
         }
