@@ -16,9 +16,10 @@ pub fn at(path: &str) -> PathBuf {
     whole.into()
 }
 
-/// The host name of the container. One that is a directory has no network of its own, and so only the socket.
+/// The address of the container. A name may have two, and a refused connection to the second would hide a wrong password.
+/// A container that is a directory has no network of its own, and so only the socket.
 pub fn localhost() -> String {
-    std::env::var_os(ROOT).map_or_else(|| "localhost".to_owned(), |_| SOCKETS.display().to_string())
+    std::env::var_os(ROOT).map_or_else(|| "127.0.0.1".to_owned(), |_| SOCKETS.display().to_string())
 }
 
 macro_rules! paths {

@@ -3,10 +3,12 @@
 //! A pooler of Multigres v0.1.0 creates new data for each attempt, which never fits the repository of an earlier one. So if it
 //! cannot create the repository, this removes what that attempt has left.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Result, ensure};
+use serde::de::IgnoredAny;
 use signal_hook::consts::SIGTERM;
 
 use crate::repository::Repository;
@@ -35,7 +37,16 @@ pub fn create_stanza(stanza: &str, settings: &str) -> Result<i32> {
     if repository()?.command(&["stanza-create"]).passing(seconds(8))? == 0 {
         return Ok(0);
     }
-    let (archive, backups) = (repository()?.files("archive")?, repository()?.files("backup")?);
+    // Directories count too.
+    let list = |directory: &str| -> Result<BTreeMap<String, IgnoredAny>> {
+        Ok(serde_json::from_str(&repository()?.run(&[
+            "--output=json",
+            "--recurse",
+            "repo-ls",
+            directory,
+        ])?)?)
+    };
+    let (archive, backups) = (list("archive")?, list("backup")?);
     if archive.keys().chain(backups.keys()).any(|path| shows_use(path)) {
         return Ok(1);
     } else if is_served {
@@ -70,6 +81,7 @@ mod tests {
             ("multigres/17-1/0000000100000000/000000010000000000000001-a.zst", false),
             ("multigres/20261130-020000F/backup.manifest", true),
             ("multigres/17-1/00000002.history", true),
+            ("multigres/17-1/0000000A00000001", true),
             ("multigres/17-1/0000000A00000001/0000000A0000000100000001-a.zst", true),
         ] {
             assert_eq!(super::shows_use(path), expected, "{path}");

@@ -3,9 +3,8 @@
 use std::time::SystemTime;
 
 use anyhow::Result;
-use procfs::net::{TcpState, tcp, tcp6};
 
-use crate::paths::{PORT, STANDBY_SIGNAL};
+use crate::paths::{PORT, STANDBY_SIGNAL, at};
 use crate::postgres::settings::{PRIMARY, Stored};
 use crate::system::files::Files;
 use crate::system::pause;
@@ -15,9 +14,13 @@ const LOOKS: u64 = 5;
 
 /// True if the pod has a TCP connection on one of these ports.
 fn is_connected(ports: &[u16]) -> bool {
-    let mut sockets = [tcp(), tcp6()].into_iter().flatten().flatten();
-    sockets
-        .any(|socket| socket.state == TcpState::Established && ports.contains(&socket.local_address.port()))
+    let established = |socket: &str| {
+        let mut fields = socket.split_whitespace();
+        let (_, port) = fields.nth(1)?.split_once(':').filter(|_| fields.nth(1) == Some("01"))?;
+        u16::from_str_radix(port, 16).ok()
+    };
+    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| at(table).text().unwrap_or_default());
+    tables.concat().lines().filter_map(established).any(|port| ports.contains(&port))
 }
 
 /// Waits until something is true, for some seconds at most.

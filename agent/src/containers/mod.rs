@@ -16,7 +16,7 @@ use crate::system::programs::{program, replace};
 pub fn pgbackrest(arguments: &[&str]) -> Result<i32> {
     match (install::borrowed_pgbackrest()?, arguments) {
         (Some(mut borrowed), _) => Err(replace(borrowed.args(arguments))),
-        (None, [stanza, settings, "stanza-create"]) => first_backup::create_stanza(stanza, settings),
+        (None, [stanza, settings, "stanza-create", ..]) => first_backup::create_stanza(stanza, settings),
         (None, _) => Err(replace(program("pgbackrest").args(arguments))),
     }
 }

@@ -35,7 +35,9 @@ type Options = Vec<(&'static str, String)>;
 pub fn run(arguments: &[&str]) -> Result<i32> {
     match arguments.first() {
         Some(&"start") => {
-            if let Some(_lock) = hold_watchdog()? {
+            // The lock ends when the real program takes over.
+            let lock = hold_watchdog()?;
+            if lock.is_some() {
                 // The watchdog repeats the start with these arguments, if nobody else does.
                 let _ = LAST_START.put(arguments.join("\0"));
                 if server::runs()? {

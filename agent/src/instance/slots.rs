@@ -75,7 +75,9 @@ pub fn watch(database: &str) {
                 let open = kept.map_or_else(|| Session::open(&local(POOLER, database), seconds(5)), Ok)?;
                 let step = look(&open, reached)?;
                 session = Some(open);
-                reached = take(&step)?;
+                // The WAL that the standby of a primary must have in the next round. That of another step is empty.
+                reached = step.get(3).and_then(|position| Position::parse(position)).unwrap_or_default();
+                take(&step)?;
             }
             Ok(())
         };
@@ -97,25 +99,18 @@ fn ours() -> String {
     format!("slot_type = 'physical' and slot_name ~ '^{OF_STANDBY}'")
 }
 
-/// Takes a step. Returns the WAL that the standby of a primary must have in the next round.
-fn take(step: &[String]) -> Result<Position> {
+fn take(step: &[String]) -> Result<()> {
     match step.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["lead", awaited, chosen, reached] => {
-            if awaited != chosen {
-                reload_after(|| await_slot(chosen))?;
-            }
-            return Ok(Position::parse(reached).unwrap_or_default());
-        }
+        ["lead", awaited, chosen, _] if awaited != chosen => reload_after(|| await_slot(chosen)),
         // The stream ends for a moment, so the standbys take turns.
         ["follow", primary, ..] if ask_primary(primary, include_str!("slots/create.sql"))? == "t" => {
-            reload_after(|| use_slot(primary))?;
+            reload_after(|| use_slot(primary))
         }
         ["check", primary, ..] if ask_primary(primary, include_str!("slots/count.sql"))? == "0" => {
-            reload_after(forget_slot)?;
+            reload_after(forget_slot)
         }
-        _ => {}
+        _ => Ok(()),
     }
-    Ok(Position(0))
 }
 
 fn reload_after(change: impl FnOnce() -> Result<()>) -> Result<()> {

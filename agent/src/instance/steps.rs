@@ -4,9 +4,9 @@
 mod activity;
 
 use std::fs::{File, OpenOptions};
+use std::os::fd::AsFd;
 use std::os::unix::process::parent_id;
 use std::path::Path;
-use std::process::Stdio;
 
 use anyhow::Result;
 use multigres_agent::reports::{Advance, Report, Step};
@@ -28,14 +28,15 @@ const HOPELESS: u32 = 30;
 pub fn container_log() -> Option<File> {
     let is_pgctld =
         Path::new(&format!("/proc/{}/comm", parent_id())).text().is_ok_and(|name| name == "pgctld\n");
-    OpenOptions::new().append(true).open(format!("/proc/{}/fd/1", parent_id())).ok().filter(|_| is_pgctld)
+    is_pgctld.then(|| OpenOptions::new().append(true).open(format!("/proc/{}/fd/1", parent_id())).ok())?
 }
 
 /// Lets another process report a step that begins now. The step itself matters more than its report.
-pub fn announce(step: Step, log: Option<impl Into<Stdio>>) {
-    if let Some(log) = log {
+pub fn announce(step: Step, log: Option<impl AsFd>) {
+    let Some(log) = log else { return };
+    if let (Ok(output), Ok(errors)) = (log.as_fd().try_clone_to_owned(), log.as_fd().try_clone_to_owned()) {
         let mut follower = agent(&["follow", &step.to_string(), &std::process::id().to_string()]);
-        let _ = follower.current_dir("/").stdout(log).stderr(Stdio::null()).start();
+        let _ = follower.current_dir("/").stdout(output).stderr(errors).start();
     }
 }
 

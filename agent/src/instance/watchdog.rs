@@ -63,12 +63,12 @@ fn rest(answer: Answer, is_urgent: bool) {
 /// pgctld's `/ready` only asks if both sockets are open, which they also are while PostgreSQL recovers or hangs.
 fn show(answer: Answer) -> Result<()> {
     let (hidden, is_shown) = (PGCTLD_SOCKET.with("hidden"), PGCTLD_SOCKET.has()?);
+    // A failure to write one file must not keep the other from changing.
     if answer != Answer::Accepts {
-        ACCEPTED.remove()?;
-        return if is_shown { PGCTLD_SOCKET.rename(&hidden) } else { Ok(()) };
+        return ACCEPTED.remove().and(if is_shown { PGCTLD_SOCKET.rename(&hidden) } else { Ok(()) });
     }
-    ACCEPTED.put(uptime().as_millis().to_string())?;
-    if !is_shown && hidden.has()? { hidden.rename(&PGCTLD_SOCKET) } else { Ok(()) }
+    let noted = ACCEPTED.put(uptime().as_millis().to_string());
+    noted.and(if !is_shown && hidden.has()? { hidden.rename(&PGCTLD_SOCKET) } else { Ok(()) })
 }
 
 fn round(answer: Answer, judge: &mut Judge) -> Result<Action> {

@@ -40,12 +40,12 @@ pub fn pgpass(password: &str) -> String {
     format!("*:*:*:*:{}\n", password.replace('\\', r"\\").replace(':', r"\:"))
 }
 
-/// The role and the password in such a file, or in that of a pooler.
+/// The role and the password in such a file, or in that of a pooler, which escapes nothing.
 pub fn read_pgpass(file: &str) -> Option<(&str, String)> {
     let (role, password) = file.lines().next()?.strip_prefix("*:*:*:")?.split_once(':')?;
     let mut is_escaped = false;
     let is_kept = |character: &char| {
-        is_escaped = *character == '\\' && !is_escaped;
+        is_escaped = role == "*" && *character == '\\' && !is_escaped;
         !is_escaped
     };
     Some((role, password.chars().filter(is_kept).collect()))
@@ -97,6 +97,6 @@ mod tests {
         for password in ["plain", r"a:b\c\\", ""] {
             assert_eq!(read_pgpass(&pgpass(password)), Some(("*", password.to_owned())));
         }
-        assert_eq!(read_pgpass("*:*:*:own:a:b\n"), Some(("own", "a:b".to_owned())));
+        assert_eq!(read_pgpass("*:*:*:own:a:b\\c\n"), Some(("own", r"a:b\c".to_owned())));
     }
 }

@@ -121,6 +121,8 @@ impl Files for Path {
 
     fn replace(&self, content: impl AsRef<[u8]>) -> Result<()> {
         let next = self.with("new");
+        // The kubelet may have opened a leftover to its group, and libpq ignores such a file of passwords.
+        optional(fs::remove_file(&next)).with_context(|| format!("cannot remove {}", next.display()))?;
         next.put(content)?;
         writing(&next, File::open(&next).and_then(|file| file.sync_all()))?;
         next.rename(self)

@@ -59,7 +59,8 @@ impl Judge {
             // A server that crashes again and again is left to the pace of the pooler.
             self.crashed = self.started.is_none_or(|started| now >= started + FORGOTTEN).then_some(now);
         }
-        self.crashed = self.crashed.filter(|_| !seen.was_stopped);
+        // The note of a stop ends with the next start, which may begin between two checks.
+        self.crashed = self.crashed.filter(|_| !seen.was_stopped && !seen.was_just_started);
         let why = if silence >= HANG {
             return Action::End;
         } else if seen.may_start && self.is_urgent(now) {
@@ -112,6 +113,11 @@ mod tests {
             ("it crashes much later", &[(UP, 1), (GONE, 1), (UP, 9), (GONE, 1)], "1 starts 11 starts"),
             ("its start fails", &[(RECOVERS, 1), (GONE, 7)], ""),
             ("the pooler has stopped it", &[(UP, 1), (STOPPED, 8)], "8 starts"),
+            (
+                "the pooler restarts it",
+                &[(UP, 1), (Seen { was_just_started: true, ..GONE }, 1), (GONE, 5)],
+                "",
+            ),
             ("it is rewound after a crash", &[(UP, 1), (BUSY, 30), (GONE, 8)], "38 starts"),
             ("a rewind follows a stop", &[(UP, 1), (STOPPED, 6), (BUSY, 1), (STOPPED, 6)], ""),
             ("the pooler keeps trying", &[(Seen { was_just_started: true, ..GONE }, 99)], ""),
