@@ -37,7 +37,7 @@ impl Peers {
         // A single instance promotes itself, so the standbys that it is about to get cannot make up for what it lacks.
         let (own, is_single) = (pod_name(), SINGLE.has()?);
         let mut best = Self::None;
-        for host in facts.voters.iter().filter(|host| !is_single && host.split('.').next() != Some(&own)) {
+        for host in facts.voters.iter().filter(|host| !is_single && !is_of(host, &own)) {
             best = best.max(ask_one(host, &facts.database)?);
             if best == Self::Checked {
                 break;
@@ -73,6 +73,10 @@ impl Peers {
     }
 }
 
+fn is_of(host: &str, pod: &str) -> bool {
+    host.split('.').next() == Some(pod)
+}
+
 fn ask_one(host: &str, database: &str) -> Result<Peers> {
     match ping(Path::new(host), PORT, Duration::from_secs(2)) {
         Answer::Silent => return Ok(Peers::Absent),
@@ -99,6 +103,11 @@ fn ask_one(host: &str, database: &str) -> Result<Peers> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_instance_is_not_its_own_peer() {
+        assert_eq!(["a-1.a.ns", "a-10.a.ns", "b.a-1"].map(|host| is_of(host, "a-1")), [true, false, false]);
+    }
 
     #[test]
     fn an_instance_that_starts_is_awaited_longer_than_an_absent_one() {

@@ -37,15 +37,19 @@ pub fn take(asked: WalFile, target: &Path, processes: u8, limit: Option<Duration
 
     // A repeated request neither starts a download, nor waits again for one that may hang.
     if let Some(previous) = previous {
-        if DATA.space()?.room().cast_unsigned() / SEGMENT >= ROOM {
-            (1..=processes).try_for_each(|count| start(asked.after(count.into()), &spool))?;
-        }
+        let room = DATA.space().map_or(0, |space| space.room().cast_unsigned());
+        ahead(asked, processes, room).try_for_each(|segment| start(segment, &spool))?;
         at(previous).remove().and(at(previous).with("lock").remove())?;
         if !at(asked).has()? {
             lock(&at(asked).with("lock").appender()?, File::try_lock, limit.unwrap_or(Duration::MAX))?;
         }
     }
     Ok(at(asked).rename(target).is_ok())
+}
+
+/// The segments that are fetched after one, to a volume with room for so many bytes.
+fn ahead(asked: WalFile, processes: u8, room: u64) -> impl Iterator<Item = WalFile> {
+    (1..=processes).filter(move |_| room / SEGMENT >= ROOM).map(move |count| asked.after(count.into()))
 }
 
 /// Starts to fetch a segment, unless that was tried. The new process has the lock as its input, and so holds it until it ends.
@@ -64,4 +68,17 @@ pub fn download(name: &str, path: &str) -> Result<i32> {
     let part = format!("{path}.{}", std::process::id());
     let code = Repository::of_instance().command(&["archive-get", name, &part]).passing(seconds(60))?;
     if code == 0 { Path::new(&part).rename(path.as_ref()) } else { Path::new(&part).remove() }.map(|()| code)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nothing_is_fetched_ahead_to_a_volume_with_little_room() {
+        let asked = WalFile { timeline: 1, segment: Some(4) };
+        for (room, expected) in [(1 << 30, &[5, 6][..]), ((1 << 30) - 1, &[]), (0, &[])] {
+            assert_eq!(Vec::from_iter(ahead(asked, 2, room).filter_map(|it| it.segment)), expected, "{room}");
+        }
+    }
 }
