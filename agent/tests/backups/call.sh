@@ -7,7 +7,7 @@ rm -r agent run etc
 unset MULTIGRES_AGENT
 ln -s "$BUILT" multigres-agent-1
 noted 'Database system identifier' 7
-PLACE=$ROOT/data/tasks/place
+export PLACE="$ROOT/data/tasks/place"
 
 call() {
     printf %s "$1" | base64 -w 0 | "$ROOT/multigres-agent-1" call
