@@ -1,6 +1,6 @@
 -- alone: the source belongs to this operator
-\ir ../../../planner/src/logins/groups.sql
-\ir ../../../planner/src/logins/existing_objects.sql
+\ir ../../../../planner/src/logins/groups.sql
+\ir ../../../../planner/src/logins/existing_objects.sql
 select 'create role auditor', 'grant auditor to app' where to_regrole('auditor') is null \gexec
 select 'create role multigres_import' where to_regrole('multigres_import') is null \gexec
 comment on role multigres_import is '{"stage": "Imported"}';
