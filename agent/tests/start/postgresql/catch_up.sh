@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+# shellcheck source=prelude.sh
 . "$TESTS/start/postgresql/prelude.sh"
 
 # Replaces the data by the copy $1.

@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+# shellcheck source=prelude.sh
 . "$TESTS/start/postgresql/prelude.sh"
 up
 sql "create schema multigres; create table multigres.heartbeat (ts int8); alter role postgres password 'a:b'"
@@ -24,7 +25,7 @@ beside() {
 }
 
 # The data is left as it is, because the archive lacks its last segment.
-HOOK="[ \$command != archive-get ] || exit 1"
+export HOOK="[ \$command != archive-get ] || exit 1"
 beside 'a standby' trust
 touch "$ROOT/peer/copied"
 beside 'a new copy' trust

@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+# shellcheck source=prelude.sh
 . "$TESTS/start/postgresql/prelude.sh"
 touch "$ROOT/etc/pgctld/postgresql.conf"
 fact single "{\"pod\": $ME, \"pooler\": \"a_b-0\", \"standbys\": \"None\"}"

@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+# shellcheck source=prelude.sh
 . "$TESTS/start/postgresql/prelude.sh"
 touch "$ROOT/run/settings/pg_hba_own.conf"
 echo repo1-path=/p >../pgbackrest/pgbackrest.conf
