@@ -68,3 +68,16 @@
   script: |
     volume pg_data/multigres/single; starts; fact othersServe true; starts; put . pg_data/backup_label; starts; existing pg_data/multigres/single
   prints: the data is that of the data is that of starts
+- name: in a new shard, the others wait for the first backup of one instance, but not beyond its turn
+  setup: &founding |
+    . "$TESTS/start/prelude.sh"; cd ..; rm -r pg_data
+    data='{"initdb": [], "role": "", "rule": {"coordinator": "", "policy": "", "quorum": "", "copies": 2}, "backup": {"job": "", "annotations": {}}}'
+    turn() { fact founding "{\"pod\": \"$1\", \"until\": $(($(date +%s) + $2)), \"data\": $data}"; starts; ls -A | grep -v '^pg_s\|^pgb'; }
+  script: turn other -60; HOOK='[ "$(grep -c info "$ROOT/calls")" != 4 ] || echo A:false >"$ROOT/backups"'; turn other 600
+  prints: starts of-a-new-shard starts pg_data
+- name: an instance whose turn has ended or failed leaves an empty volume to its pooler
+  setup: *founding
+  script: |
+    stub initdb :; stub pgctld 'echo tried >>"$ROOT/tries"; mkdir "$PGDATA"; exit 1'; mkdir -p "$ROOT/multigres/bin"; mv "$ROOT/stubs/pgctld" "$ROOT/multigres/bin"
+    turn "$POD" -1; turn "$POD" 600; cat "$ROOT/tries"
+  prints: starts of-a-new-shard starts of-a-new-shard tried

@@ -15,17 +15,17 @@ cp -a . "$ROOT/snapshot"
 rm "$ROOT/snapshot/postmaster.pid"
 sql 'insert into rows values (2)'
 down
-echo "current: $(starts)"
+echo "current: $(starts copy-data)"
 
 roll_back snapshot
-echo "rolled back: $(starts)"
+echo "rolled back: $(starts copy-data)"
 fact catchesUp true
 up -o '-c archive_mode=off'
 sql 'insert into rows values (3)'
 down
-echo "with other commits: $(starts)"
+echo "with other commits: $(starts copy-data)"
 
 roll_back snapshot
-echo "allowed to replay: $(starts)"
+echo "allowed to replay: $(starts copy-data)"
 up
 sql "select format('in recovery: %s, rows: %s', pg_is_in_recovery(), string_agg(id::text, ' ' order by id)) from rows"

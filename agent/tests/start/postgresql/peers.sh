@@ -19,7 +19,7 @@ beside() {
     pg_ctl restart -s -l "$ROOT/log" -D "$ROOT/peer/data"
     touch ../awaited-peers
     : >"$ROOT/calls"
-    result=$(starts)
+    result=$(starts copy-data)
     [ "$result" != starts ] || [ ! -s "$ROOT/calls" ] || result='starts, after a look at the archive'
     echo "$1: $result"
 }

@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2119 # The options of the server are optional.
 # shellcheck source=prelude.sh
 . "$TESTS/start/postgresql/prelude.sh"
 touch "$ROOT/etc/pgctld/postgresql.conf"
