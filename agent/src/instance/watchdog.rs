@@ -32,6 +32,7 @@ pub fn run() -> Result<i32> {
     if let Some(database) = settings::<Instance>()?.slots_database {
         std::thread::spawn(move || slots::watch(&database));
     }
+    std::thread::spawn(|| Errors::of("instance").note(crate::start::founding::start_early()));
     let (mut judge, mut errors, mut secrets) = (Judge::default(), Errors::of("instance"), Secrets::default());
     loop {
         let answer = ping(&SOCKETS, PORT, Duration::from_secs(3));

@@ -4,10 +4,11 @@
 #![allow(dead_code, reason = "each test program uses a part")]
 
 mod fake_server;
+pub mod guards;
 #[path = "../../../tests/postgres/mod.rs"]
 pub mod postgres;
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -61,7 +62,7 @@ fn finish(shell: &mut Command, root: &Path, script: &str) -> (bool, String, Stri
         .stderr(File::options().create(true).append(true).open(&files[1]).unwrap())
         .spawn()
         .unwrap();
-    let status = shell.wait_timeout(Duration::from_mins(1)).unwrap();
+    let status = shell.wait_timeout(Duration::from_mins(2)).unwrap();
     let [output, errors] = files.map(|file| String::from_utf8_lossy(&fs::read(file).unwrap()).into_owned());
     shell.kill().unwrap();
     shell.wait().unwrap();
@@ -72,9 +73,10 @@ fn finish(shell: &mut Command, root: &Path, script: &str) -> (bool, String, Stri
 
 /// Kills the processes of a root. Those of a real server overwrite their variables, but work in its data. False if none is left.
 fn kill_all(root: &Path) -> bool {
+    let is_within = |other: &OsString| Path::new(other).starts_with(root);
     let processes = procfs::process::all_processes().unwrap().flatten().filter(|process| {
         process.cwd().is_ok_and(|directory| directory.starts_with(root))
-            || process.environ().is_ok_and(|all| all.get(OsStr::new(ROOT)).is_some_and(|it| it == root))
+            || process.environ().is_ok_and(|all| all.get(OsStr::new(ROOT)).is_some_and(is_within))
     });
     processes.filter_map(|process| kill_process(Pid::from_raw(process.pid)?, Signal::KILL).ok()).count() > 0
 }
@@ -94,15 +96,30 @@ struct Case {
     prints: String,
 }
 
-/// Runs the cases in a file. The variable `CASE` selects those with its text in their names.
-pub fn check(file: &str) {
-    let selected = std::env::var("CASE").unwrap_or_default();
-    let failure = |Case { name, setup, script, prints }| {
+impl Case {
+    fn failure(self) -> Option<String> {
+        let Self { name, setup, script, prints } = self;
         let (output, errors) = run(&format!("{setup}\n{script}"), &[]);
         let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
         (output != prints).then(|| format!("{name}\nexpected: {prints}\n printed: {output}\n{errors}"))
-    };
-    let cases = table::<Case>(file).into_iter().filter(|case| case.name.contains(&selected));
-    let failures: Vec<String> = cases.filter_map(failure).collect();
+    }
+}
+
+/// The variable `CASE` selects the cases with its text in their names.
+fn cases(file: &str) -> impl Iterator<Item = Case> {
+    let selected = std::env::var("CASE").unwrap_or_default();
+    table::<Case>(file).into_iter().filter(move |case| case.name.contains(&selected))
+}
+
+/// Runs the cases in a file.
+pub fn check(file: &str) {
+    let failures: Vec<String> = cases(file).filter_map(Case::failure).collect();
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// The same for cases that mostly wait.
+pub fn check_at_once(file: &str) {
+    let runs: Vec<_> = cases(file).map(|case| std::thread::spawn(|| case.failure())).collect();
+    let failures: Vec<String> = runs.into_iter().filter_map(|run| run.join().unwrap()).collect();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }

@@ -120,7 +120,7 @@ fn split(text: &[u8], continues: impl Fn(&[u8]) -> bool) -> Vec<&[u8]> {
 mod tests {
     use super::*;
 
-    /// `tests/instance/log/` has many more statements, with a real server.
+    /// `tests/instance/postgresql/statements.sql` has many more statements, with a real server.
     #[test]
     fn a_report_that_may_have_a_password_ends_before_it_in_whatever_pieces_it_comes() {
         for (report, expected) in [
