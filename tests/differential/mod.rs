@@ -3,7 +3,6 @@
 mod cron;
 mod initdb;
 mod parameters;
-mod readiness;
 mod values;
 
 use std::collections::BTreeMap;
