@@ -16,7 +16,8 @@ COPY . .
 RUN if [ "$(uname -m)" = aarch64 ]; then export JEMALLOC_SYS_WITH_LG_PAGE=16; fi; \
     cargo install --locked --features otlp --profile "${PROFILE}" --path . --root /out
 # The agent runs in the images of PostgreSQL and Multigres, so it is linked statically.
-RUN target="$(uname -m)-unknown-linux-musl" && rustup target add "$target" && \
+RUN target="$(uname -m)-unknown-linux-musl"; \
+    [ -d "$(rustc --print target-libdir --target "$target")" ] || rustup target add "$target"; \
     cargo install --locked --profile agent --target "$target" --path agent --root /out
 
 FROM ${BASE}

@@ -129,7 +129,7 @@ testbed-program:
 	$(CARGO_BUILD) --bin testbed
 
 agent-program:
-	rustup target add $(MUSL)
+	[ -d "$$(rustc --print target-libdir --target $(MUSL))" ] || rustup target add $(MUSL)
 	$(CARGO) build --package multigres-agent --target $(MUSL) --profile agent
 	install -D -p $(TARGET_DIR)/$(MUSL)/agent/multigres-agent $(TARGET_DIR)/debug/multigres-agent-static
 

@@ -197,6 +197,8 @@ impl<'a> EtcdBuilder<'a> {
             // Heartbeats between the members are most of the work of an idle etcd. It needs five in an election timeout.
             "--heartbeat-interval=300".to_owned(),
             "--election-timeout=1500".to_owned(),
+            // A write is durable in the log. By default, etcd wakes ten times a second to copy it to its database too.
+            "--backend-batch-interval=1s".to_owned(),
         ]
     }
 

@@ -6,6 +6,7 @@ use super::values::{Texts, Values};
 use super::{Installation, NAME, SERVICE_PORT, selector, without_empty};
 use crate::build::CLUSTER_DOMAIN;
 use crate::{logging, server};
+use crate::build::agent;
 
 /// Default port of the metrics and of the readiness.
 pub const OPS_PORT: u16 = 8080;
@@ -42,7 +43,10 @@ fn service(installation: &Installation) -> Value {
 fn deployment(installation: &Installation) -> Value {
     let values = &installation.values;
     let labels: Texts = values.pod_labels.clone().into_iter().chain(selector()).collect();
-    let metadata = without_empty(json!({ "labels": labels, "annotations": values.pod_annotations }));
+    // The commands of the docs replace each `image: …` of a manifest, and so this one too.
+    let mut annotations = values.pod_annotations.clone();
+    annotations.insert(agent::IMAGE.to_owned(), installation.image.clone());
+    let metadata = json!({ "labels": labels, "annotations": annotations });
     json!({
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -134,7 +138,7 @@ fn container(installation: &Installation) -> Value {
     let values = &installation.values;
     let mut env = vec![
         json!({ "name": "POD_NAMESPACE", "valueFrom": field("metadata.namespace") }),
-        json!({ "name": "AGENT_IMAGE", "value": installation.image }),
+        json!({ "name": "AGENT_IMAGE", "valueFrom": field(&format!("metadata.annotations['{}']", agent::IMAGE)) }),
     ];
     env.extend(values.extra_env.iter().map(|variable| json!(variable)));
     without_empty(json!({

@@ -25,3 +25,19 @@ impl Outcome {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn released_messages_are_read() {
+        for (message, text, is_empty, needed_bytes) in [
+            ("the repository is empty", "the repository is empty", true, None),
+            ("backup 1F", "backup 1F", false, None),
+            ("no room\nneeds-bytes=1048577", "no room", false, Some(2 << 20)),
+        ] {
+            assert_eq!(Outcome::read(message), Outcome { text: text.to_owned(), is_empty, needed_bytes });
+        }
+    }
+}

@@ -50,6 +50,8 @@ buildah commit --quiet --rm "$container" localhost/debian
 rm -rf "$work/debian"
 
 say "make image"
+# The builder has no rustup, so this machine adds the target of the agent.
+make --no-print-directory agent-program
 # DOCKER_HOST hides a running docker, so that buildah is used. The build uses the toolchain, the crates, the
 # certificate authorities and the target directory of this machine.
 DOCKER_HOST=unix:///dev/null make image BUILDER=localhost/debian BASE=localhost/debian PROFILE="${PROFILE:-release}" \
@@ -75,6 +77,9 @@ if [[ ${PROFILE:-} == dist ]] && ((size > largest)); then
     echo "the program is larger than $largest bytes" >&2
     exit 1
 fi
+# An empty directory has no C library.
+mkdir "$work/empty" && cp "${program%-*}-agent" "$work/empty/agent"
+chroot "$work/empty" /agent version >/dev/null
 buildah rm "$container" >/dev/null
 buildah push --quiet "$image" "docker-archive:$work/image.tar:$image"
 

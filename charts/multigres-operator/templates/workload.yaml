@@ -40,9 +40,8 @@ spec:
     metadata:
       labels:
         {{- merge (dict "app.kubernetes.io/name" "multigres-operator") (.Values.podLabels | default dict) | toYaml | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
+      annotations:
+        {{- merge (dict "multigres.com/agent-image" (include "multigres-operator.image" . | trimAll "\"")) (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ include "multigres-operator.serviceAccountName" . }}
       # Longer than draining and finishing take together.
@@ -98,7 +97,10 @@ spec:
               apiVersion: v1
               fieldPath: metadata.namespace
         - name: AGENT_IMAGE
-          value: {{ include "multigres-operator.image" . }}
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.annotations['multigres.com/agent-image']
         {{- with .Values.extraEnv }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

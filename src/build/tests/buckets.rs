@@ -147,7 +147,7 @@ fn each_container_that_reaches_a_repository_has_the_key_of_that_one() {
             of_instances.ends_with(&["copy-data own", "pgctld own", "multipooler own"].map(String::from)),
             "{of_instances:?}"
         );
-        assert_eq!(keys_of(crate::build::restore::drill(&shard)), ["drill own"]);
+        assert_eq!(keys_of(crate::build::restore::drill(&shard, &Environment::default())), ["drill own"]);
         assert_eq!(keys_of(crate::build::restore::recovery(&shard, &env)), ["recover own", "resume own"]);
         let source =
             serde_json::from_value(json!({"name": "old", "encryptionKeySecretRef": key("other")})).unwrap();

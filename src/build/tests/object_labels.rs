@@ -24,7 +24,7 @@ fn with_labels(sample: &str, labels: Value) -> MultigresCluster {
 fn objects(cluster: &MultigresCluster) -> Vec<Manifest> {
     let mut manifests = rendered(cluster);
     for shard in resolve::shards(cluster) {
-        manifests.extend(crate::build::restore::drill(&shard));
+        manifests.extend(crate::build::restore::drill(&shard, &Environment::default()));
         manifests.push(secrets::password(&shard, "password"));
     }
     manifests

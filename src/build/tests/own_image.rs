@@ -7,9 +7,6 @@ use multigres_crds::v1alpha1::DatabaseImages;
 
 use super::*;
 
-/// The command that finds the programs.
-const RUN: [&str; 2] = ["sh", "/multigres/run"];
-
 /// The sample, whose image is `postgres:15.3`, with the image that a new cluster gets.
 fn stock() -> MultigresCluster {
     let mut cluster = sample();
@@ -19,9 +16,9 @@ fn stock() -> MultigresCluster {
     cluster
 }
 
-/// Name and image of each init container.
+/// Name and image of each init container after that of the agent.
 fn init_containers(pod: &PodSpec) -> Vec<(&str, &str)> {
-    let containers = pod.init_containers.iter().flatten();
+    let containers = pod.init_containers.iter().flatten().skip(1);
     containers.map(|container| (container.name.as_str(), container.image.as_deref().unwrap())).collect()
 }
 
@@ -40,8 +37,7 @@ fn pgctld_is_installed_into_images_without_it() {
         assert_eq!(init_containers(&pod), expected);
         let pgctld = container(&pod, "pgctld");
         let start = pgctld.command.as_deref().unwrap();
-        assert_eq!(start[..2], RUN);
-        assert_eq!(start[2..], ["sh", "/etc/pgctld/instance", "/multigres/bin/pgctld"]);
+        assert_eq!(start, agent::command(&["instance", "/multigres/bin/pgctld"]));
         for name in ["install-pgctld", "check-image", "copy-data", "pgctld"] {
             let container = container(&pod, name);
             assert_eq!(mount_path(container, "multigres"), Some("/multigres"), "{name}");
@@ -55,11 +51,11 @@ fn pgctld_is_installed_into_images_without_it() {
 #[test]
 fn pgctld_is_installed_for_restores_and_drills() {
     let shard = shards(&stock()).next().unwrap();
-    let job: Job = all("Job", &crate::build::restore::drill(&shard)).remove(0);
+    let job: Job = all("Job", &crate::build::restore::drill(&shard, &Environment::default())).remove(0);
     let pod = job.spec.unwrap().template.spec.unwrap();
     let expected = [("install-pgctld", defaults::PGCTLD_IMAGE), ("check-image", "postgres:15.3")];
     assert_eq!(init_containers(&pod), expected);
-    assert_eq!(container(&pod, "drill").command.as_ref().unwrap()[..2], RUN);
+    assert_eq!(mount_path(container(&pod, "drill"), "multigres"), Some("/multigres"));
     assert!(pod.volumes.iter().flatten().any(|volume| volume.name == "multigres"));
 }
 
@@ -73,7 +69,7 @@ fn each_container_of_an_own_image_has_its_user_and_locale() {
         for pool in &mut shard.spec.pools {
             image.clone_into(&mut pool.postgres.image);
         }
-        let job: Job = all("Job", &crate::build::restore::drill(&shard)).remove(0);
+        let job: Job = all("Job", &crate::build::restore::drill(&shard, &Environment::default())).remove(0);
         let instances = pods(&shard.build(&Environment::default()));
         for pod in instances.into_iter().chain(job.spec.unwrap().template.spec) {
             for found in containers(&pod).into_iter().filter(|found| found.name != "name-user") {

@@ -314,7 +314,7 @@ fn a_pod_is_ready_when_postgresql_accepts_connections() {
         assert_eq!(path(&pgctld.liveness_probe), "/live");
         // The agent hides this socket from `/ready` while PostgreSQL accepts no connections.
         assert_eq!(path(&pgctld.readiness_probe), "/ready");
-        assert_eq!(env(pgctld, "READINESS_SOCKET"), Some(arg(pgctld, "grpc-socket-file").unwrap()));
+        assert_eq!(arg(pgctld, "grpc-socket-file"), Some("/data/pgctld.sock"));
         assert_eq!(path(&container(&pod, "multipooler").readiness_probe), "/ready");
     }
 }

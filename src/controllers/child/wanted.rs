@@ -129,7 +129,7 @@ mod tests {
             (true, None, &["PersistentVolumeClaim"]),
             (true, Some(&live), &[]),
         ] {
-            let missing = missing(restore::drill(&shard), has_job, volume);
+            let missing = missing(restore::drill(&shard, &Environment::default()), has_job, volume);
             let kinds: Vec<&str> = missing.iter().map(|manifest| manifest.resource.kind.as_str()).collect();
             assert_eq!(kinds, expected, "{has_job} {volume:?}");
         }

@@ -104,48 +104,4 @@ fn backup(backup: &Backup) -> Option<StoredBackup> {
 }
 
 #[cfg(test)]
-mod tests {
-    use multigres_planner::backup::wal::WalFiles;
-    use serde_json::json;
-
-    use super::*;
-
-    fn found(
-        code: u8,
-        system: u64,
-        contents: Result<serde_json::Value, &str>,
-    ) -> Result<Vec<StoredBackup>, Fault> {
-        let (segment, position) = ("000000010000000000000002", "0/2000028");
-        let backup = json!({
-            "label": "F", "archive": {"stop": segment}, "lsn": {"start": position, "stop": position}, "timestamp": {"stop": 1},
-        });
-        let info = json!({"repo": [{"status": {"code": code, "message": "a\nb\nc"}}], "db": [{"system-id": 7}], "backup": [backup]});
-        let contents = contents
-            .map(|it| Contents { backups: serde_json::from_value(it).unwrap(), ..Contents::default() });
-        usable(&Listing {
-            place: Place::default(),
-            system,
-            ancestors: [].into(),
-            queued: WalFiles::default(),
-            kept: WalFiles::default(),
-            info: Ok(serde_json::from_value(info).unwrap()),
-            contents: contents.map_err(str::to_owned),
-        })
-    }
-
-    #[test]
-    fn a_backup_counts_only_if_it_is_of_this_database_and_its_files_were_seen() {
-        let files = |has_manifest: bool| Ok(json!({"F": {"has_manifest": has_manifest, "bytes": 0}}));
-        let is_lost = |has_manifest| found(0, 7, files(has_manifest)).unwrap()[0].is_lost;
-        assert_eq!([is_lost(true), is_lost(false)], [false, true]);
-        assert_eq!(found(1, 7, Err("no directory")), Err(Fault::Missing));
-        for (result, why) in [
-            (found(0, 8, files(true)), "it has the backups of another database"),
-            (found(0, 7, Ok(json!({}))), "the files of backup F cannot be checked"),
-            (found(0, 7, Err("no answer")), "no answer"),
-            (found(99, 7, files(true)), "a b"),
-        ] {
-            assert_eq!(result, Err(Fault::Unusable(why.to_owned())));
-        }
-    }
-}
+mod tests;
