@@ -6,7 +6,7 @@ cd "$ROOT" || exit
 touch etc/pgctld/postgresql.conf
 echo word >var/run/secrets/multigres/password
 stub pgbackrest 'exit 1'
-echo 'create role multigres_pooler superuser login' | postgres --single postgres >/dev/null
+echo 'create role multigres_pooler superuser login' | postgres --single postgres >/dev/null 2>&1
 set -eu
 
 # Starts the server as pgctld does.
