@@ -3,7 +3,7 @@
 # shellcheck source=/dev/null
 . "$TESTS/instance/postgresql/prelude.sh"
 echo pg1-user=multigres_pooler >data/pgbackrest/pgbackrest.conf
-PGUSER=multigres_pooler
+export PGUSER=multigres_pooler
 
 sql() { psql -XAtq "$@" 2>/dev/null || echo refused; }
 file() { printf '%s\n' "$2" "multigres_operator.configuration = '$1'"; }
