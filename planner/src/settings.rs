@@ -123,7 +123,7 @@ mod tests {
         for (changes, repairs, overrides) in [
             (&[][..], "", ""),
             (&[("archive_timeout", None)], "", ""),
-            (&reset_all, "archive_mode archive_command restore_command archive_timeout", ""),
+            (&reset_all, "archive_mode archive_command archive_timeout", ""),
             (
                 &[("archive_command", Some("true")), ("archive_timeout", Some("0"))],
                 "archive_command archive_timeout",

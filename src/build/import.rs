@@ -12,10 +12,8 @@ use multigres_planner::logins::{ACCESS, settings_of_superuser};
 use super::container::env;
 use super::digest::digest;
 use super::instance::direct;
-use super::instance::pooler::{PASSWORD, PASSWORD_PATH};
 use super::job::{REQUEST, RETRIES, Work};
-use super::volume::DATA;
-use super::volume::PASSWORD_FILE;
+use super::volume::{DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH};
 use super::{Environment, Manifest, Ownership, agent, network_policy, volume};
 
 /// Name and path of the volume with the Secret of the source.

@@ -6,6 +6,7 @@ pub mod direct;
 pub mod entry;
 pub mod facts;
 pub mod first_copy;
+pub mod first_data;
 pub mod hang;
 pub mod initdb;
 pub mod key_reload;

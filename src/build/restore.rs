@@ -20,13 +20,12 @@ use multigres_planner::upkeep::repository::OF_RESTORE;
 
 use super::container::env;
 use super::digest::digest;
-use super::instance::facts::{first_backup, first_rule};
+use super::instance::first_data::{first_backup, first_rule};
 use super::instance::parameters::{CONFIGURATION_PATH, configuration};
-use super::instance::pooler::{PASSWORD, PASSWORD_PATH};
 use super::instance::{pgbackrest, pooler_role, recovery};
 use super::job::{REQUEST, RETRIES, Work};
 use super::repository::{Repository, SOURCE};
-use super::volume::{CONFIGURATION, DATA, PASSWORD_FILE};
+use super::volume::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH};
 use super::{Environment, Manifest, agent, volume};
 
 /// The largest requests of a Job beside running instances.

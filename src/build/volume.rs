@@ -27,6 +27,10 @@ pub const PGDATA: &str = "/data/pg_data";
 pub const SOCKET_DIR: &str = "/data/pg_sockets";
 /// The socket of pgctld.
 pub const PGCTLD_SOCKET: &str = "/data/pgctld.sock";
+/// Name of the volume with the password of the superuser.
+pub const PASSWORD: &str = "password";
+/// Its mount path.
+pub const PASSWORD_PATH: &str = "/var/run/secrets/multigres";
 /// The file with the mounted password.
 pub const PASSWORD_FILE: &str = "/var/run/secrets/multigres/password";
 /// Name of the backup volume.

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use super::values::{Texts, Values};
 use super::{Installation, NAME, SERVICE_PORT, selector, without_empty};
 use crate::build::CLUSTER_DOMAIN;
-use crate::{logging, server};
 use crate::build::agent;
+use crate::{logging, server};
 
 /// Default port of the metrics and of the readiness.
 pub const OPS_PORT: u16 = 8080;

@@ -230,15 +230,21 @@ mod tests {
 
     use super::*;
 
-    impl FailedCheck {
-        /// The failure that is found after a script has ended in an init container, with this termination message.
-        pub(crate) fn after(name: &str, ended: &std::process::Output, message: &str) -> Option<Self> {
-            let state = json!({ "terminated": { "exitCode": ended.status.code(), "message": message } });
+    #[test]
+    fn the_last_words_of_a_failed_init_container_name_its_check() {
+        let why = || "no".to_owned();
+        for (name, code, expected) in [
+            ("check-image", 75, Some(FailedCheck::Image { image: "postgres".to_owned(), why: why() })),
+            ("check-bucket", 1, Some(FailedCheck::Bucket { why: why() })),
+            ("copy-data", 1, Some(FailedCheck::Copy { why: why() })),
+            ("copy-data", 0, None),
+        ] {
+            let state = json!({ "terminated": { "exitCode": code, "message": "no\n" } });
             let pod = json!({
                 "spec": { "initContainers": [{ "name": name, "image": "postgres" }] },
                 "status": { "initContainerStatuses": [{ "name": name, "state": state }] },
             });
-            Instance::project(&pod).failed_check
+            assert_eq!(Instance::project(&pod).failed_check, expected);
         }
     }
 

@@ -7,7 +7,6 @@ use base64::engine::general_purpose::STANDARD;
 use multigres_agent::calls::{Attempt, Call, Run, Work};
 use multigres_agent::{DIRECTORY, PROGRAM, versioned_name};
 use serde::de::DeserializeOwned;
-use tokio::sync::Mutex;
 use tokio::time::sleep;
 
 use super::registered::Pooler;
@@ -26,7 +25,7 @@ const PART: usize = 1 << 20;
 pub async fn call<T: DeserializeOwned>(pooler: &Pooler, topic: &str, call: &Call) -> Result<T, Error> {
     let mut output = output(pooler, topic, call).await?;
     if output.trim() == NOT_FOUND {
-        lend(pooler).await?;
+        lend(pooler, topic).await?;
         output = self::output(pooler, topic, call).await?;
     }
     answer(&output).map_err(|why| failure(topic, why))
@@ -78,18 +77,16 @@ fn answer<T: DeserializeOwned>(output: &str) -> Result<T, String> {
 }
 
 /// Copies the operator's agent into a container that has none, or another version.
-async fn lend(pooler: &Pooler) -> Result<(), Error> {
-    static ONE_AT_A_TIME: Mutex<()> = Mutex::const_new(());
-    let _turn = ONE_AT_A_TIME.lock().await;
+async fn lend(pooler: &Pooler, topic: &str) -> Result<(), Error> {
     let read = async { tokio::fs::read(std::env::current_exe()?.with_file_name(PROGRAM)).await };
     let program = read.await.map_err(|error| failure("agent of the operator", error.to_string()))?;
     let path = format!("/tmp/{}", versioned_name());
     for (index, part) in program.chunks(PART).enumerate() {
-        pipe(pooler, part, &format!("base64 -d {}{path}.part", if index == 0 { ">" } else { ">>" })).await?;
+        pipe(pooler, part, &format!("base64 -d {}{path}.{topic}", if index == 0 { ">" } else { ">>" })).await?;
     }
     // The container may have restarted meanwhile.
-    let is_whole = format!("[ $(wc -c <{path}.part) = {} ]", program.len());
-    pipe(pooler, &[], &format!("cat >/dev/null; {is_whole} && chmod +x {path}.part && mv {path}.part {path}"))
+    let is_whole = format!("[ $(wc -c <{path}.{topic}) = {} ]", program.len());
+    pipe(pooler, &[], &format!("cat >/dev/null; {is_whole} && chmod +x {path}.{topic} && mv {path}.{topic} {path}"))
         .await
 }
 

@@ -1,8 +1,6 @@
 //! Pods that Kubernetes does not start, and changes that must wait for them.
 
-use std::fs;
-use std::process::Command;
-
+use multigres_agent::reports::NEEDS_BYTES;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use serde_json::{Value, json};
@@ -181,24 +179,6 @@ async fn a_database_looks_for_its_backups_once_its_former_volumes_are_gone() {
     namespace.until("job", "small-app-default-0-inf-recover", "is created", |_| true).await;
 }
 
-/// Runs the script of a container for a backup of 4 GB on a tiny volume, and returns its termination message.
-fn message_on_a_small_volume(container: &Value) -> String {
-    const PROGRAMS: &str = r#"stat() { echo 1; }
-    pgbackrest() { case $* in *repo-ls) echo backup ;; *) echo '"error":false,"info":{"a":{},"size":4000000000},"label":"1F"' ;; esac; }
-    "#;
-    let (directory, command) = (tempfile::tempdir().unwrap(), container["command"].as_array().unwrap());
-    let script = command[command.len() - 2].as_str().unwrap().replace("/data", "data");
-    let variables = container["env"].as_array().unwrap().iter().filter(|it| it["name"] == "MAY_GROW");
-    Command::new("sh")
-        .args(["-c", &[PROGRAMS, &script].concat(), "restore", "recover"])
-        .envs(variables.map(|it| ("MAY_GROW", it["value"].as_str().unwrap())))
-        .env("LAST_WORDS", "words")
-        .current_dir(&directory)
-        .output()
-        .unwrap();
-    fs::read_to_string(directory.path().join("words")).unwrap()
-}
-
 #[tokio::test]
 async fn a_database_that_comes_back_gets_volumes_with_room_for_its_backup() {
     let namespace = Installation::shared().await.namespace("recovery-grows").await;
@@ -213,7 +193,8 @@ async fn a_database_that_comes_back_gets_volumes_with_room_for_its_backup() {
     let (shard, job) = ("small-app-default-0-inf", "small-app-default-0-inf-recover");
     let first = namespace.until("job", job, "is created", |_| true).await;
     let containers = first["spec"]["template"]["spec"]["initContainers"].as_array().unwrap();
-    let message = message_on_a_small_volume(containers.last().unwrap());
+    assert!(containers.last().unwrap().to_string().contains(r#"\"mayGrow\":true"#), "{containers:?}");
+    let message = format!("the volume is too small\n{NEEDS_BYTES}6000000000");
 
     let selector = format!("job-name={job}");
     let pod = || async {

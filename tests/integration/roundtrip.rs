@@ -279,7 +279,7 @@ fn all_objects(mut cluster: Value) -> Vec<Manifest> {
     for shard in resolve::shards(&cluster).filter(|shard| shard.spec.shard.starts_with("0-")) {
         let from = shard.spec.restore_from.as_deref().cloned().unwrap_or_default();
         manifests.extend(restore(&shard, &from, &source(&shard.spec, &from), &Environment::default()));
-        manifests.extend(drill(&shard));
+        manifests.extend(drill(&shard, &Environment::default()));
         manifests.extend(secrets_of(&shard));
     }
     manifests

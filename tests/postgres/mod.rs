@@ -95,6 +95,7 @@ impl Server {
     }
 
     /// The directory of its programs.
+    #[allow(dead_code, reason = "only the tests of the agent need it")]
     pub fn programs(&self) -> &Path {
         &self.programs
     }

@@ -9,10 +9,11 @@ use super::configuration;
 use crate::paths::{DATA, HBA_TEMPLATE, OPEN_RULES, OWN_RULES, RULES, TAKEN_OVER, USERS_CERTIFICATE};
 use crate::postgres::server;
 use crate::postgres::session::Session;
+use crate::start::peers;
 use crate::system::errors::Errors;
 use crate::system::files::Files;
 use crate::system::programs::{Run, agent};
-use crate::system::{pause, uptime};
+use crate::system::{facts, pause, uptime};
 
 /// The beginning of the rules while clients wait for a standby. The operator reads it too.
 const WAITING: &str = "# start ";
@@ -101,7 +102,9 @@ pub fn await_standby(token: &str) -> Result<i32> {
         || Ok::<_, anyhow::Error>(RULES.text()?.lines().next() == Some(&format!("{WAITING}{token}")));
     let attempt = || {
         if server::is_ready()? && server::runs()? {
-            Session::of_pooler(None)?.run(include_str!("await_standby.sql"))?;
+            let session = Session::of_pooler(None)?;
+            let _ = facts().and_then(|facts| peers::wake(&facts));
+            session.run(include_str!("await_standby.sql"))?;
             let _lock = configuration::lock()?;
             if is_ours()? {
                 OPEN_RULES.rename(&RULES)?;

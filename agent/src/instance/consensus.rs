@@ -32,7 +32,7 @@ pub fn has_served() -> Result<bool> {
 
 /// True if the data has served with standbys. The first backup of a new or restored shard has neither setting.
 pub fn was_replicated() -> Result<bool> {
-    Stored::read().map(|stored| stored.is_set(STANDBYS) || stored.is_set(PRIMARY))
+    Stored::read().map(|stored| stored.was_set(STANDBYS) || stored.was_set(PRIMARY))
 }
 
 /// Keeps the synchronous standbys in a file that `ALTER SYSTEM` does not change.

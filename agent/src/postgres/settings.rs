@@ -49,6 +49,11 @@ impl Stored {
         self.line(name).is_some()
     }
 
+    /// True if any line gives it a value, even one that a later line overrides.
+    pub fn was_set(&self, name: &str) -> bool {
+        self.lines().any(|(found, line)| found == name && !line.trim_ascii_end().ends_with(b" = ''"))
+    }
+
     /// The names of the values that a user has stored.
     pub fn overrides(&self) -> Vec<String> {
         self.lines()

@@ -4,18 +4,25 @@
 //! monitors. The agent has no lease. So one instance has a turn, which ends at a set time, and the others wait for a little
 //! longer. If that instance fails or never starts, the poolers do the work. No client has written anything by then.
 
+use std::process::Command;
+
 use anyhow::{Context, Result, ensure};
 use multigres_agent::facts::{Facts, FirstData};
 use postgres_protocol::escape::escape_identifier;
 
 use super::copy::newest_backup;
-use crate::paths::{BOOTSTRAPPING, BORROWED, CONFIGURATION, DATA, HBA_TEMPLATE, VOLUME};
+use crate::instance::consensus::has_served;
+use crate::instance::entry::LINKS;
+use crate::paths::{
+    BACKUP_LABEL, BOOTSTRAPPING, BORROWED, CONFIGURATION, DATA, HBA_TEMPLATE, LAST_START, STANDBY_SIGNAL,
+    VOLUME,
+};
 use crate::postgres::private::{ARCHIVING, Private, insert_rule, session};
 use crate::postgres::{no_huge_pages, server, settings};
 use crate::repository::Repository;
 use crate::system::files::Files;
-use crate::system::programs::{Run, program, seconds};
-use crate::system::{now, pause, pod_name};
+use crate::system::programs::{Run, path_after, program, seconds};
+use crate::system::{facts, now, pause, pod_name};
 
 /// Seconds by which the clocks of two nodes may differ.
 const SKEW: i64 = 20;
@@ -38,7 +45,9 @@ pub fn first_backup(facts: &Facts, repository: &Repository) -> Result<Option<Str
     // With this file, the pooler removes what an interrupted attempt has left.
     BOOTSTRAPPING.put("")?;
     BOOTSTRAPPING.sync()?;
-    let server = Private::new(VOLUME.join("founding"), repository.clone());
+    // Nearly all files are tiny, and each would be synced. With the WAL in the backup, a copy starts without the archive.
+    let repository = repository.clone().with("REPO1_BUNDLE", "y").with("ARCHIVE_COPY", "y");
+    let server = Private::new(VOLUME.join("founding"), repository);
     let created = create(&server, &facts.database, &founding.data, founding.until);
     if server::runs()? {
         server::pg_ctl("stop").args(["--wait", "--mode=immediate"]).answer()?;
@@ -49,14 +58,34 @@ pub fn first_backup(facts: &Facts, repository: &Repository) -> Result<Option<Str
         .ok())
 }
 
+/// Starts the new copy of a first backup as a standby. Its pooler would do the same in its first round, and an orchestrator
+/// would learn of it in its own next round.
+pub fn start_early() -> Result<()> {
+    let facts = facts()?;
+    let is_new = BACKUP_LABEL.has()? && STANDBY_SIGNAL.has()? && !has_served()?;
+    if facts.founding.is_none() || facts.single.is_some() || !is_new {
+        return Ok(());
+    }
+    if !LAST_START.has_content()? {
+        pgctld("start")?.env("PATH", path_after(Some(LINKS))).answer()?;
+    }
+    Ok(())
+}
+
+fn pgctld(verb: &str) -> Result<Command> {
+    let mut pgctld =
+        program(if BORROWED.join("bin/pgctld").has()? { "pgctld" } else { "/usr/local/bin/pgctld" });
+    pgctld.args([verb, "--pooler-dir"]).arg(&*VOLUME).env("PGDATA", &*DATA);
+    Ok(pgctld)
+}
+
 fn create(server: &Private, database: &str, data: &FirstData, until: i64) -> Result<String> {
+    server.directory.remove()?;
     server.directory.make_directory()?;
     // pgctld knows the settings that Multigres expects.
     let initdb: Vec<&str> = data.initdb.iter().map(String::as_str).chain(no_huge_pages()?).collect();
-    let mut init =
-        program(if BORROWED.join("bin/pgctld").has()? { "pgctld" } else { "/usr/local/bin/pgctld" });
-    init.args(["init", "--pooler-dir"]).arg(&*VOLUME).arg("--pg-hba-template").arg(&*HBA_TEMPLATE);
-    init.arg(format!("--pg-initdb-args={}", initdb.join(" "))).env("PGDATA", &*DATA).answer()?;
+    let options = format!("--pg-initdb-args={}", initdb.join(" "));
+    pgctld("init")?.arg("--pg-hba-template").arg(&*HBA_TEMPLATE).arg(options).answer()?;
     settings::include(&CONFIGURATION.join("postgresql.conf"))?;
     // The data is only backed up.
     server.open(&[&ARCHIVING[..], &[("fsync", "off")]].concat())?;

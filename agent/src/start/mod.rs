@@ -3,6 +3,6 @@
 pub mod bucket;
 mod compare;
 pub mod copy;
-mod founding;
-mod peers;
+pub mod founding;
+pub mod peers;
 pub mod single;

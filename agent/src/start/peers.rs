@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use multigres_agent::IS_NEW_COPY;
 use multigres_agent::facts::Facts;
+use tokio_postgres::Config;
 use tokio_postgres::error::SqlState;
 
 use crate::paths::{AWAITED_PEERS, PASSWORDS, PORT, SINGLE};
@@ -73,6 +74,24 @@ impl Peers {
     }
 }
 
+/// Makes the standbys of a primary that has started again connect at once. Their next attempt would come up to 5 s later.
+pub fn wake(facts: &Facts) -> Result<()> {
+    for host in facts.voters.iter().filter(|host| !is_of(host, &pod_name())) {
+        let login = login_at(host, &facts.database)?;
+        // A reload ends the pause between two attempts. An instance that misses it loses only time.
+        std::thread::spawn(move || {
+            Session::open(&login, seconds(2))?.run("select pg_reload_conf() where pg_is_in_recovery()")
+        });
+    }
+    Ok(())
+}
+
+fn login_at(host: &str, database: &str) -> Result<Config> {
+    let password = read_pgpass(&PASSWORDS.text()?).map(|(_, password)| password).unwrap_or_default();
+    let options = "-c search_path=pg_catalog -c statement_timeout=3s";
+    Ok(login(host, SUPERUSER, database).password(password).options(options).clone())
+}
+
 fn is_of(host: &str, pod: &str) -> bool {
     host.split('.').next() == Some(pod)
 }
@@ -84,10 +103,7 @@ fn ask_one(host: &str, database: &str) -> Result<Peers> {
         Answer::Accepts => {}
     }
     // The password on this volume may be outdated, which must not stop the instance.
-    let password = read_pgpass(&PASSWORDS.text()?).map(|(_, password)| password).unwrap_or_default();
-    let mut login = login(host, SUPERUSER, database);
-    login.password(password).options("-c search_path=pg_catalog -c statement_timeout=3s");
-    Ok(match Session::open(&login, seconds(4)).and_then(|session| session.value(IS_NEW_COPY)) {
+    Ok(match Session::open(&login_at(host, database)?, seconds(4)).and_then(|it| it.value(IS_NEW_COPY)) {
         Ok(is_new_copy) if is_new_copy == "t" => Peers::Absent,
         Ok(_) => Peers::Checked,
         // Only a primary has rules that keep this role out.

@@ -17,8 +17,8 @@ use self::plan::{Instance, Plan, State};
 use super::prefetch;
 use crate::instance::consensus;
 use crate::paths::{
-    ARCHIVE_PATIENCE, ARCHIVE_TIMEOUT, BACKUP_LABEL, COPIED, DATA, DATA_SETTINGS, OWN_SEGMENTS,
-    RECOVERY_SIGNAL,
+    ARCHIVE_PATIENCE, ARCHIVE_TIMEOUT, BACKUP_LABEL, BACKUP_SETTINGS, COPIED, DATA, DATA_SETTINGS,
+    LAST_START, OWN_SEGMENTS, RECOVERY_SIGNAL,
 };
 use crate::postgres::settings::{PRIMARY, STANDBYS, Stored, effective};
 use crate::postgres::{data, server};
@@ -102,6 +102,10 @@ impl Request<'_> {
 
     /// Returns the code of pgBackRest. Its notes about the repository may fail on a full volume.
     fn fetch(&self, name: &str) -> Result<i32> {
+        // The first server of a new shard starts before its pooler has described the repository.
+        if LAST_START.has()? && !BACKUP_SETTINGS.has()? {
+            return Ok(MISSING);
+        }
         let is_history = WalFile::parse(name).is_some_and(|file| file.segment.is_none());
         let Some(seconds) = self.limit(is_history)? else { return self.download(name, None) };
         if ARCHIVE_TIMEOUT.is_newer(REST)? {

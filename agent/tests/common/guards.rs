@@ -6,7 +6,7 @@ use super::{run, table};
 
 /// Lists the possible faults in `$ROOT/faults`: each file of the container, and from now on each call of a stub. `$FAULT` is the
 /// one that happens: the file cannot be read, or the call is killed.
-const SPY: &str = r#"
+pub const SPY: &str = r#"
     (cd "$ROOT" && find data etc -type f) >"$ROOT/faults"
     case $FAULT in data/* | etc/*) ln -sf "${FAULT##*/}" "$ROOT/loop" && mv "$ROOT/loop" "$ROOT/$FAULT" ;; esac
     mkdir "$ROOT/spied"
@@ -33,12 +33,12 @@ struct Guard {
 
 impl Guard {
     /// Tells if the agent acts in spite of a fault, and lists the possible ones.
-    fn run(&self, danger: &str, fault: &str) -> (bool, Vec<String>) {
+    fn run(&self, spy: &str, danger: &str, fault: &str) -> (bool, Vec<String>) {
         let Self { name, setup, call, has_acted, .. } = self;
         let script = format!(
             r#"{setup}
             {danger}
-            {SPY}
+            {spy}
             {{ {call}; }} >&2
             if {has_acted}; then echo true; else echo false; fi
             cat "$ROOT/faults""#
@@ -48,17 +48,18 @@ impl Guard {
         (output.starts_with("true"), output.lines().skip(1).map(str::to_owned).collect())
     }
 
-    fn passed_faults(&self) -> Vec<String> {
+    fn passed_faults(&self, spy: &str) -> Vec<String> {
         let name = &self.name;
-        assert!(self.run("", "").0, "{name}: the agent never acts");
-        let (acts, mut faults) = self.run(&self.danger, "");
+        assert!(self.run(spy, "", "").0, "{name}: the agent never acts");
+        let (acts, mut faults) = self.run(spy, &self.danger, "");
         assert!(!acts, "{name}: the agent always acts");
-        faults.retain(|fault| self.run(&self.danger, fault).0);
+        faults.retain(|fault| self.run(spy, &self.danger, fault).0);
         faults.iter().map(|fault| format!("{name}: {fault}")).collect()
     }
 }
 
-pub fn check(file: &str) {
-    let passed: Vec<String> = table(file).iter().flat_map(Guard::passed_faults).collect();
+/// Checks the guards in a file. `spy` is a script like [`SPY`].
+pub fn check(file: &str, spy: &str) {
+    let passed: Vec<String> = table::<Guard>(file).iter().flat_map(|guard| guard.passed_faults(spy)).collect();
     assert!(passed.is_empty(), "these fail open: {passed:#?}");
 }

@@ -47,7 +47,7 @@ fn images_are_checked_and_the_smaller_containers_end_in_order() {
 
 #[test]
 fn each_guard_refuses_whichever_of_its_calls_fails() {
-    common::guards::check("instance/guards.yaml");
+    common::guards::check("instance/guards.yaml", common::guards::SPY);
 }
 
 /// The records have the form of those of Multigres v0.1.0.

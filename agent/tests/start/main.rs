@@ -4,10 +4,14 @@
 
 #[path = "../common/mod.rs"]
 mod common;
-mod guards;
 mod postgresql;
 
 use common::check;
+
+#[test]
+fn each_guard_refuses_whichever_of_its_calls_fails() {
+    common::guards::check("start/guards.yaml", "spy");
+}
 
 #[test]
 fn only_an_empty_and_writable_bucket_passes() {

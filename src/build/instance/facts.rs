@@ -2,11 +2,12 @@
 
 use kube::ResourceExt;
 use multigres_agent::facts::{
-    Claim, Facts, FirstBackup, FirstData, FirstRule, Founding, Single, Standbys, Trial,
+    Claim, Facts, FirstData, Founding, Single, Standbys, Trial,
 };
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, RECOVERED, Truth, condition};
 
+use super::first_data::{first_backup, first_rule};
 use super::pooler::pooler_host;
 use super::{initdb, pooler_role};
 use crate::build::{Environment, ShardFacts, repository, restore};
@@ -47,27 +48,6 @@ pub fn of(shard: &MultiShard, env: &Environment, known: &ShardFacts) -> Facts {
         trial: trial(shard),
         claim: owner.clone().filter(|_| !shard.is_initialized() || is_moving).map(claim),
         owner,
-    }
-}
-
-/// The rule with which new or restored data begins.
-pub fn first_rule(shard: &MultiShardSpec, coordinator: String) -> FirstRule {
-    let policy = shard.durability_policy;
-    FirstRule {
-        coordinator,
-        policy: policy.as_str().to_owned(),
-        quorum: policy.quorum_type().to_owned(),
-        copies: policy.copies(),
-    }
-}
-
-/// The first backup of that data. Poolers see only backups with these annotations.
-pub fn first_backup(shard: &MultiShardSpec, job: String) -> FirstBackup {
-    let names = shard.in_multigres();
-    let annotations = [("table_group", names.table_group), ("shard", names.shard)];
-    FirstBackup {
-        job,
-        annotations: annotations.map(|(key, value)| (key.to_owned(), value.to_owned())).into(),
     }
 }
 

@@ -7,11 +7,10 @@ use k8s_openapi::api::core::v1::Container;
 use multigres_crds::v1alpha1::{MultiShardSpec, ShardPool};
 
 use super::parameters::CONFIGURATION_PATH;
-use super::pooler::{PASSWORD, PASSWORD_PATH};
 use super::{own_image, pgbackrest, recovery};
 use crate::build::container::{container, env};
 use crate::build::repository::{self, Repository};
-use crate::build::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD_FILE, POOLER_DIR};
+use crate::build::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, POOLER_DIR};
 use crate::build::{agent, volume};
 
 /// Name of the init container.

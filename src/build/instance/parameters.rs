@@ -73,3 +73,25 @@ pub fn read_at_start(shard: &MultiShardSpec) -> String {
     });
     configuration(&parameters)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parameter_values_are_quoted() {
+        let parameters = [("a", "1GB"), ("b", r"it's C:\"), ("c.d", "")];
+        let parameters = parameters.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+        assert_eq!(configuration(&parameters), "a = '1GB'\nb = 'it''s C:\\\\'\nc.d = ''\n");
+    }
+
+    #[test]
+    fn statements_are_logged_only_if_the_user_says_so() {
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = multigres_crds::resolve::shards(&cluster).next().unwrap().spec;
+        assert!(all(&shard).contains("log_statement = 'none'\n"));
+        assert!(!read_at_start(&shard).contains("log_statement"), "running instances get it by a reload");
+        shard.parameters.insert("Log_Statement".to_owned(), "ddl".to_owned());
+        assert!(!all(&shard).contains("'none'"));
+    }
+}

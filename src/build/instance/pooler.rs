@@ -23,7 +23,7 @@ use crate::build::ports::{
 };
 use crate::build::repository::Repository;
 use crate::build::volume::{
-    BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD_FILE, PGCTLD_SOCKET, PGDATA, POOLER_DIR, SOCKET_DIR,
+    BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PGCTLD_SOCKET, PGDATA, POOLER_DIR, SOCKET_DIR,
 };
 use crate::build::{Environment, agent, internal_tls, pre_stop, repository, topology, volume};
 
@@ -46,8 +46,6 @@ const CONFIGURATION_DIGEST: &str = "multigres.com/configuration";
 
 /// Path of pgctld in an image that has it.
 const PGCTLD: &str = "/usr/local/bin/pgctld";
-pub const PASSWORD: &str = "password";
-pub const PASSWORD_PATH: &str = "/var/run/secrets/multigres";
 /// Name of the volume with the password of the exporter.
 const MONITOR_PASSWORD: &str = "monitor-password";
 const SHARED_MEMORY: &str = "shared-memory";

@@ -115,7 +115,7 @@ fn apparmor_annotations_of_containers_are_omitted() {
     let job = manifests.iter().find(|manifest| manifest.resource.kind == "Job").unwrap();
     assert_eq!(
         job.pod_template().unwrap()["metadata"]["annotations"],
-        json!({"linkerd.io/inject": "disabled", "team": "a"})
+        json!({"linkerd.io/inject": "disabled", agent::IMAGE: crate::build::OPERATOR_IMAGE, "team": "a"})
     );
 }
 

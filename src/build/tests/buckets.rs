@@ -95,10 +95,10 @@ fn each_writer_of_backups_gets_a_compression_that_is_not_the_default() {
 #[test]
 fn the_processes_that_move_wal_fit_the_memory() {
     for (limits, expected) in [
-        (json!({}), Some("8")),
-        (json!({"memory": "200Mi"}), None),
-        (json!({"memory": "512Mi"}), Some("2")),
-        (json!({"memory": "1Ti"}), Some("8")),
+        (json!({}), 8),
+        (json!({"memory": "200Mi"}), 1),
+        (json!({"memory": "512Mi"}), 2),
+        (json!({"memory": "1Ti"}), 8),
     ] {
         let mut shard = shard(false);
         for pool in &mut shard.spec.pools {
@@ -106,7 +106,8 @@ fn the_processes_that_move_wal_fit_the_memory() {
         }
         let [instance, job] = instance_and_restore(&shard);
         for (pod, name) in [(&instance, "pgctld"), (&job, "data")] {
-            assert_eq!(env(container(pod, name), "WAL_PROCESSES"), expected, "{name}: {limits}");
+            let settings: Value = serde_json::from_str(env(container(pod, name), "MULTIGRES_AGENT").unwrap()).unwrap();
+            assert_eq!(settings["walProcesses"], expected, "{name}: {limits}");
         }
     }
 }

@@ -61,3 +61,11 @@ fn only_a_single_instance_promotes_itself() {
     grown.spec.pods.single_instance_pool = Some(grown.spec.pools[0].name.clone());
     assert_eq!(standbys(&grown), Some(Standbys::Joining));
 }
+
+#[test]
+fn the_others_serve_only_while_an_instance_is_missing() {
+    for (serving, ready, expected) in [("True", 2, true), ("True", 3, false), ("False", 2, false)] {
+        let status = json!({"servingWrites": serving, "readyInstances": ready, "desiredInstances": 3});
+        assert_eq!(of(&with_bucket(3, &status), &ShardFacts::default()).others_serve, expected, "{status}");
+    }
+}

@@ -9,11 +9,11 @@ use crate::build::digest::digest;
 
 /// The digest of each kind's pod templates, and the first format that has them. Never change a digest alone.
 const TEMPLATES: [(ChildKind, i32, &str); 5] = [
-    (ChildKind::TopoServer, 10, "e38c14be2ea1b42a"),
+    (ChildKind::TopoServer, 10, "e50fb611992f9018"),
     (ChildKind::MultiAdmin, 10, "66f62cf559a52608"),
     (ChildKind::MultiOrch, 10, "854cf48ad5043a74"),
-    (ChildKind::MultiCell, 10, "5322d310ee3640a9"),
-    (ChildKind::MultiShard, 10, "b5d76274da624b33"),
+    (ChildKind::MultiCell, 10, "f3006076fa9733fb"),
+    (ChildKind::MultiShard, 10, "b407ecf9a33cf24f"),
 ];
 /// The same for the resolved specs.
 const RESOLVED: (i32, &str) = (10, "342f230f90939e19");

@@ -25,7 +25,7 @@ fn each_component_of_a_pod_serves_metrics_on_its_own_port() {
         for container in containers(&pod) {
             let expected = match container.name.as_str() {
                 "etcd" | "postgres-exporter" | "install-pgctld" | "pgbackrest" | "for-poolers"
-                | "check-bucket" | "check-image" | "copy-data" | "name-user" => None,
+                | "check-bucket" | "check-image" | "copy-data" | "name-user" | agent::INSTALL => None,
                 "pgctld" => Some("9465"),
                 _ => Some("9464"),
             };

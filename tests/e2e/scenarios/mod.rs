@@ -148,6 +148,7 @@ impl Scenario {
 /// All scenarios, in the order in which they run.
 pub const SCENARIOS: &[Scenario] = &[
     scenario!(online::a_cluster_comes_online_after_one_apply, "From one kubectl apply to the first write"),
+    scenario!(online::the_agent_creates_the_tables_of_the_poolers, "Poolers create a first backup"),
     scenario!(ports::no_port_serves_a_stranger, "A caller without credentials tries each port"),
     scenario!(defaults::no_password_is_logged, "Statements contain a password"),
     scenario!(defaults::protection_covers_the_surroundings, "A protected cluster loses nothing around it"),

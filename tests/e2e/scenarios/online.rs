@@ -2,8 +2,8 @@
 
 use anyhow::{Context, ensure};
 
-use crate::bench::Bench;
-use crate::cluster::Seen;
+use crate::bench::{Bench, delete_namespace, two_cells};
+use crate::cluster::{Cluster, Seen};
 use crate::episode::Episode;
 
 /// Runs the programs of pgctld's checks as pgctld finds them, while Perl cannot start. Debian's wrappers would keep a
@@ -30,6 +30,24 @@ pub async fn a_cluster_comes_online_after_one_apply(bench: &mut Bench) -> anyhow
     let unchanged = format!("multigrescluster.multigres.com/{} unchanged", cluster.manifest.cluster);
     ensure!(applied.trim() == unchanged, "the same manifest changes something: {applied}");
     episode.end(cluster).await
+}
+
+/// Poolers of an unknown version create the first backup themselves. Their tables equal those that the agent creates.
+pub async fn the_agent_creates_the_tables_of_the_poolers(bench: &mut Bench) -> anyhow::Result<()> {
+    const NAMESPACE: &str = "own-tables";
+    let tables = async |cluster: &Cluster| {
+        let primary = cluster.see().await?.primary().context("there is a primary")?.to_owned();
+        cluster.local_sql(&primary, include_str!("online.sql")).await
+    };
+    let of_agent = tables(bench.cluster().await?.0).await?;
+    let mut manifest = two_cells().within(NAMESPACE);
+    manifest.text = manifest.text.replace("multigres:v0.1.0", "multigres:v0.1.0-b");
+    let of_poolers = tables(&Cluster::online(&bench.node, &bench.report, manifest).await?).await?;
+    ensure!(
+        of_agent.contains("rule_history") && of_agent == of_poolers,
+        "{of_agent}\ndiffers from\n{of_poolers}"
+    );
+    delete_namespace(&bench.node, NAMESPACE).await
 }
 
 /// In all scenarios, no status was wrong for longer than the interval in which the operator observes the poolers.

@@ -3,6 +3,7 @@
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
+use multigres_operator::build::agent;
 use tokio::time::{sleep, timeout};
 
 use crate::bench::{Bench, delete_namespace, two_cells};
@@ -177,5 +178,5 @@ fn images_of(pod: &Pod) -> impl Iterator<Item = &str> {
     let spec = pod.spec.as_ref();
     let containers =
         spec.into_iter().flat_map(|spec| spec.init_containers.iter().flatten().chain(&spec.containers));
-    containers.filter_map(|container| container.image.as_deref())
+    containers.filter(|it| it.name != agent::INSTALL).filter_map(|container| container.image.as_deref())
 }

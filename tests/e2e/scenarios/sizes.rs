@@ -163,9 +163,9 @@ pub async fn a_rewind_gets_removed_wal_from_the_archive(bench: &mut Bench) -> an
 pub async fn unrewindable_data_is_restored_in_place(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = loaded(bench, "a former primary without the WAL for its rewind").await?;
     let (cluster, former) = (trial.cluster, trial.pod(Primary).to_owned());
-    // The operator would set this back in an instance that runs.
-    let without_archive =
-        r#"rm -rf /data/rewound; echo "restore_command = 'false'" >>"$PGDATA/postgresql.auto.conf""#;
+    // The next pod writes this file again.
+    let without_archive = r"rm -rf /data/rewound
+        printf '\n[multigres:archive-get]\nrepo1-path=/nowhere\n' >>/data/pgbackrest/pgbackrest.conf";
     trial.run(&[Down(Primary)]).await?;
     trial.shell(Primary, without_archive, "").await?;
     ensure!(returns_as_copy(trial, None).await?, "the former primary could be rewound");

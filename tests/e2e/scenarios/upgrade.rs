@@ -25,7 +25,7 @@ use super::ports::are_closed;
 use super::replicas::{SOME, are_replaced, restarts};
 use super::repository::{journal_is_restored, keep_journal};
 use super::restore::read;
-use crate::bench::{Bench, OPERATOR, SHARED_BACKUPS, two_cells};
+use crate::bench::{Bench, OPERATOR, OPERATOR_IMAGE, SHARED_BACKUPS, two_cells};
 use crate::buckets::serve_buckets;
 use crate::cluster::{Cluster, Manifest, PATIENCE, Seen};
 use crate::connection::Connection;
@@ -239,7 +239,10 @@ async fn has_todays_pods(node: &Node, cluster: &Cluster) -> anyhow::Result<()> {
         containers.map(|it| json!([it["name"], it["image"], it["command"], it["args"]])).collect()
     };
     let pods = cluster.api::<Pod>().list(&ListParams::default()).await?;
-    for workload in build::render(&cluster.see().await?.cluster, &Environment::default()) {
+    // Pods that had an agent keep its image.
+    let agent_image = if earlier_build().is_some() { NEW_IMAGE } else { OPERATOR_IMAGE }.to_owned();
+    let environment = Environment { agent_image, ..Environment::default() };
+    for workload in build::render(&cluster.see().await?.cluster, &environment) {
         let Some((template, replicas)) = workload.pod_template().zip(workload.replicas()) else { continue };
         let is_todays = |pod: &&Pod| {
             pod.name_any().starts_with(&workload.name)

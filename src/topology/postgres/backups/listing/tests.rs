@@ -8,7 +8,8 @@ use super::*;
 use crate::status::backups::repository::problem;
 
 fn shard() -> MultiShardSpec {
-    let cluster = serde_saphyr::from_str(include_str!("../../../../../tests/samples/two-cells.yaml")).unwrap();
+    let cluster =
+        serde_saphyr::from_str(include_str!("../../../../../tests/samples/two-cells.yaml")).unwrap();
     multigres_crds::resolve::shards(&cluster).next().unwrap().spec
 }
 
@@ -32,7 +33,9 @@ fn after(change: impl FnOnce(&mut Listing)) -> Survey {
         kept: WalFiles::default(),
         info: Ok(serde_json::from_value(info).unwrap()),
         contents: Ok(Contents {
-            backups: BACKUPS.map(|(label, _)| (label.to_owned(), BackupFiles { has_manifest: true, bytes: 4 })).into(),
+            backups: BACKUPS
+                .map(|(label, _)| (label.to_owned(), BackupFiles { has_manifest: true, bytes: 4 }))
+                .into(),
             archived: WalFiles([(segment(2), segment(2))].into()),
             ..Contents::default()
         }),
@@ -57,7 +60,10 @@ fn only_a_complete_listing_of_the_own_database_offers_times() {
         (after(|it| it.system = 8), unusable("it has the backups of another database")),
         (after(|it| it.info = Err("no index".to_owned())), unusable("no index")),
         (after(|it| it.contents = Err("no list".to_owned())), unusable("no list")),
-        (after(|it| it.contents = Ok(Contents::default())), unusable("the files of backup 1F cannot be checked")),
+        (
+            after(|it| it.contents = Ok(Contents::default())),
+            unusable("the files of backup 1F cannot be checked"),
+        ),
     ] {
         assert_eq!((survey.ranges(true), survey.fault), (vec![], Some(fault)));
     }
@@ -75,7 +81,9 @@ fn a_backup_that_has_failed_its_verification_offers_no_time() {
 
 #[test]
 fn a_backup_without_its_manifest_is_lost_and_reported() {
-    for (deleted, lost, chain) in [("none", 0, Chain::Whole), ("1F", 1, Chain::Whole), ("2F", 2, Chain::NoBackup)] {
+    for (deleted, lost, chain) in
+        [("none", 0, Chain::Whole), ("1F", 1, Chain::Whole), ("2F", 2, Chain::NoBackup)]
+    {
         let survey = with_files(deleted, BackupFiles { has_manifest: false, bytes: 4 });
         let count = survey.backups.iter().filter(|backup| backup.is_lost).count();
         assert_eq!((count, survey.chain()), (lost, chain), "{survey:?}");
@@ -86,10 +94,13 @@ fn a_backup_without_its_manifest_is_lost_and_reported() {
 
 #[test]
 fn a_backup_that_lacks_bytes_does_not_count_and_is_no_base_of_another() {
-    for (short, complete, needs_full) in [("none", 3, false), ("1F", 2, false), ("2F", 1, true), ("2F_3I", 2, true)] {
+    for (short, complete, needs_full) in
+        [("none", 3, false), ("1F", 2, false), ("2F", 1, true), ("2F_3I", 2, true)]
+    {
         let survey = with_files(short, BackupFiles { has_manifest: true, bytes: 3 });
         assert_eq!(survey.backups.iter().filter(|backup| backup.complete).count(), complete, "{survey:?}");
-        let is_told = problem(&survey, survey.chain(), false).is_some_and(|(_, message)| message.contains("lacks files"));
+        let is_told = problem(&survey, survey.chain(), false)
+            .is_some_and(|(_, message)| message.contains("lacks files"));
         let effects = [is_told, survey.ranges(true).is_empty(), survey.closing_type() == BackupType::Full];
         assert_eq!(effects, [needs_full; 3], "{short}");
     }
@@ -98,7 +109,8 @@ fn a_backup_that_lacks_bytes_does_not_count_and_is_no_base_of_another() {
 #[test]
 fn a_repository_is_that_of_the_spec_only_in_the_same_place() {
     let (on_volume, mut in_bucket) = (shard(), shard());
-    in_bucket.backup = serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r", "endpoint": "e"}})).unwrap();
+    in_bucket.backup =
+        serde_json::from_value(json!({"s3": {"bucket": "b", "region": "r", "endpoint": "e"}})).unwrap();
     let path = format!("/{}/multigres", in_bucket.backup_prefix(in_bucket.backup.s3.as_ref().unwrap()));
     for (place, expected) in [
         (json!({}), [true, false]),
