@@ -82,12 +82,17 @@ async fn lend(pooler: &Pooler, topic: &str) -> Result<(), Error> {
     let program = read.await.map_err(|error| failure("agent of the operator", error.to_string()))?;
     let path = format!("/tmp/{}", versioned_name());
     for (index, part) in program.chunks(PART).enumerate() {
-        pipe(pooler, part, &format!("base64 -d {}{path}.{topic}", if index == 0 { ">" } else { ">>" })).await?;
+        pipe(pooler, part, &format!("base64 -d {}{path}.{topic}", if index == 0 { ">" } else { ">>" }))
+            .await?;
     }
     // The container may have restarted meanwhile.
     let is_whole = format!("[ $(wc -c <{path}.{topic}) = {} ]", program.len());
-    pipe(pooler, &[], &format!("cat >/dev/null; {is_whole} && chmod +x {path}.{topic} && mv {path}.{topic} {path}"))
-        .await
+    pipe(
+        pooler,
+        &[],
+        &format!("cat >/dev/null; {is_whole} && chmod +x {path}.{topic} && mv {path}.{topic} {path}"),
+    )
+    .await
 }
 
 /// Gives bytes to a command, in base64. The role of the poolers also works while an instance refuses clients.

@@ -1,41 +1,42 @@
 #!/usr/bin/env bash
-# Counts what incremental backups and surveys ask of a bucket, in turns with the scripts of an earlier commit.
+# Counts what incremental backups and surveys ask of a bucket.
 #
 #     tests/bench/bucket.py tests/bench/upkeep.sh
 #
-# It needs pgbackrest and the programs of PostgreSQL on the path, and a user other than root.
+# It needs multigres-agent, pgbackrest and the programs of PostgreSQL on the path, and a user other than root.
 set -euo pipefail
-sources=$(realpath "$(dirname "$0")/../..") earlier=3468b493 work=$(mktemp -d)
+work=$(mktemp -d)
 trap 'pg_ctl stop -s -m immediate; rm -rf "$work"' EXIT
 cd "$work"
-export PGDATA=$work/pg_data PGHOST=$work PGDATABASE=postgres
-export PGBACKREST_CONFIG=$work/pgbackrest/pgbackrest.conf PGBACKREST_STANZA=multigres
-mkdir pgbackrest "$earlier" now
-for script in backup survey; do
-    files=(backups/{prelude,"$script"}.sh)
-    git -C "$sources" show "${files[@]/#/$earlier:src/topology/}" | sed "s|/data/|$work/|g" >"$script-$earlier"
-    sed "s|/data/|$work/|g" "$sources/src/pod/live/backups/space.sh" "${files[@]/#/$sources/src/pod/live/}" >"$script-now"
-done
+export MULTIGRES_AGENT_ROOT=$work PGDATA=$work/data/pg_data PGHOST=$work/data/pg_sockets PGDATABASE=postgres
+export PGBACKREST_CONFIG=$work/data/pgbackrest/pgbackrest.conf PGBACKREST_STANZA=multigres
+mkdir -p data/pgbackrest "$PGHOST"
 printf '%s\n' '[global]' "$(<"$BUCKET_SETTINGS")" repo1-bundle=y repo1-block=y archive-copy=y compress-type=zst start-fast=y \
-    log-level-file=off "lock-path=$work/lock" '[multigres]' "pg1-path=$PGDATA" "pg1-socket-path=$work" >"$PGBACKREST_CONFIG"
+    log-level-file=off "lock-path=$work/lock" '[multigres]' "pg1-path=$PGDATA" "pg1-socket-path=$PGHOST" >"$PGBACKREST_CONFIG"
 initdb -N -k -A trust >/dev/null
 pg_resetwal -l 000000010000100000000001 "$PGDATA" >/dev/null
-pg_ctl start -s -l log -o "-h '' -k $work -c autovacuum=off -c archive_mode=on -c archive_command='pgbackrest archive-push %p'"
+pg_ctl start -s -l log -o "-h '' -k $PGHOST -c autovacuum=off -c archive_mode=on -c archive_command='pgbackrest archive-push %p'"
 pgbackrest stanza-create
 psql -q -c 'create table t as select md5(n::text) from generate_series(1, 1000000) n' -c 'vacuum freeze'
 
-# Prints the title $1, and the cost of version $2 of script $3.
-measure() (
-    cd "$2" && rm -rf ./* && : >"$BUCKET_REQUESTS"
-    bash "../$3-$2" "${@:4}" >output
-    awk -v title="$1, $2" '{ read += $3 } END { printf "%s: %d requests, %d kB read\n", title, NR, read / 1000 }' "$BUCKET_REQUESTS"
-)
+call() { base64 -w0 <<<"$1" | multigres-agent call >output; }
+
+# Prints the title $1, and the cost of the work $2.
+measure() {
+    local attempt="{\"place\": \"bench\", \"id\": \"$EPOCHREALTIME\"}"
+    : >"$BUCKET_REQUESTS"
+    call "{\"Start\": [$attempt, $2]}"
+    while grep -q '"Running"' output; do sleep 0.1 && call "{\"Look\": $attempt}"; done
+    grep -q '"Done"' output || { cat output && exit 1; }
+    awk -v title="$1" '{ read += $3 } END { printf "%s: %d requests, %d kB read\n", title, NR, read / 1000 }' "$BUCKET_REQUESTS"
+}
+
+backup() { measure "$1 backup" "{\"Backup\": {\"job\": \"$1$2\", \"creates\": false, \"options\": [\"--type=$1\"]}}"; }
+survey() { measure "$1 of $directories directories" '{"Survey": [1, "InTurn"]}'; }
 
 echo "database: $(du -sB1000 --exclude=pg_wal "$PGDATA" | cut -f 1) kB"
-measure 'full backup' now backup full false --type=full
-for turn in 1 2; do
-    for version in "$earlier" now; do measure 'incremental backup' "$version" backup "$version$turn" false --type=incr; done
-done
+backup full 0
+for turn in 1 2 3 4; do backup incr "$turn"; done
 
 echo | pgbackrest repo-put segment
 for directories in 30 300; do
@@ -50,8 +51,7 @@ for number in range((0x1000 - int(count)) * 256, 0x1000 * 256):
     path.mkdir(parents=True, exist_ok=True)
     (path / "xl.meta").write_bytes(segment)
 PYTHON
-    rm -f now/.listed
-    while measure "first survey of $directories directories" now survey 00000001.history; grep -q 'coverage partial' now/output; do :; done
-    for version in "$earlier" now; do measure "survey of $directories directories" "$version" survey 00000001.history; done
-    diff <(sort "$earlier/output") <(grep -v ^coverage now/output | sort)
+    rm -rf data/tasks
+    while survey 'first survey' && grep -q '"is_partial":true' output; do :; done
+    survey survey
 done

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Result, ensure};
-use serde::de::IgnoredAny;
 use signal_hook::consts::SIGTERM;
 
 use crate::repository::Repository;
@@ -21,7 +20,7 @@ pub fn create_stanza(stanza: &str, settings: &str) -> Result<i32> {
     // that, so the current one is awaited, and no further one begins.
     let is_ended = Arc::new(AtomicBool::new(false));
     signal_hook::flag::register(SIGTERM, Arc::clone(&is_ended))?;
-    let value = |option: &str| option.split_once('=').map(|(_, value)| value.to_owned()).unwrap_or_default();
+    let value = |option: &str| option.split_once('=').map_or_default(|(_, value)| value.to_owned());
     let own = Repository::of_instance()
         .with("STANZA", value(stanza))
         .with("CONFIG", value(settings))
@@ -38,7 +37,7 @@ pub fn create_stanza(stanza: &str, settings: &str) -> Result<i32> {
         return Ok(0);
     }
     // Directories count too.
-    let list = |directory: &str| -> Result<BTreeMap<String, IgnoredAny>> {
+    let list = |directory: &str| -> Result<BTreeMap<String, serde_json::Value>> {
         Ok(serde_json::from_str(&repository()?.run(&[
             "--output=json",
             "--recurse",

@@ -16,7 +16,7 @@ use crate::system::programs::{Run, find, program};
 pub fn name_user(locales: &[&str]) -> Result<()> {
     let mut users = at("/etc/passwd").text()?;
     if !has_name()? {
-        users += &format!("multigres:x:{}:{}::/tmp:/bin/sh\n", getuid().as_raw(), getgid().as_raw());
+        users = format!("{users}multigres:x:{}:{}::/tmp:/bin/sh\n", getuid().as_raw(), getgid().as_raw());
     }
     std::fs::write(at("/users/passwd"), users)?;
     for locale in locales {

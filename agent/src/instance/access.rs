@@ -97,7 +97,7 @@ pub fn close_until_a_standby_follows() -> Result<()> {
 }
 
 /// Opens the rules of the start with this token, unless another start comes first.
-pub fn await_standby(token: &str) -> Result<i32> {
+pub fn await_standby(token: &str) -> i32 {
     let is_ours =
         || Ok::<_, anyhow::Error>(RULES.text()?.lines().next() == Some(&format!("{WAITING}{token}")));
     let attempt = || {
@@ -118,7 +118,7 @@ pub fn await_standby(token: &str) -> Result<i32> {
         let has_failed = errors.note(attempt()).is_none();
         pause(if has_failed { 300 } else { 25 });
     }
-    Ok(0)
+    0
 }
 
 /// Gives a running server the rules that fit the state of a takeover. One that waits for a standby gets them afterwards.

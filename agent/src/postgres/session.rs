@@ -199,7 +199,11 @@ fn greet(mut stream: impl Read + Write) -> Result<Answer> {
     buffer.extend(&piece[..length]);
     Ok(match Message::parse(&mut buffer)? {
         Some(Message::ErrorResponse(error)) => {
-            match error.fields().find(|field| Ok(field.type_() == b'C'))?.as_ref().map(|it| it.value_bytes())
+            match error
+                .fields()
+                .find(|field| Ok(field.type_() == b'C'))?
+                .as_ref()
+                .map(postgres_protocol::message::backend::ErrorField::value_bytes)
             {
                 Some(b"57P03") => Answer::Rejects,
                 Some(_) => Answer::Accepts,

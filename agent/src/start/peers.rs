@@ -87,7 +87,7 @@ pub fn wake(facts: &Facts) -> Result<()> {
 }
 
 fn login_at(host: &str, database: &str) -> Result<Config> {
-    let password = read_pgpass(&PASSWORDS.text()?).map(|(_, password)| password).unwrap_or_default();
+    let password = read_pgpass(&PASSWORDS.text()?).map_or_default(|(_, password)| password);
     let options = "-c search_path=pg_catalog -c statement_timeout=3s";
     Ok(login(host, SUPERUSER, database).password(password).options(options).clone())
 }

@@ -126,9 +126,9 @@ impl Survey<'_> {
             runs.extend(files.0);
         }
         let is_volume = configured("repo1-type")?.as_deref() == Some("posix");
-        let room =
+        let free =
             is_volume.then(|| super::backup_volume(15)).flatten().map(|space| space.room().cast_unsigned());
-        Ok(Contents { backups, archived: runs.into(), archived_bytes, room, coverage })
+        Ok(Contents { backups, archived: runs.into(), archived_bytes, room: free, coverage })
     }
 
     /// Lists the items of a plan. True if old WAL is left.

@@ -60,6 +60,7 @@ impl Guard {
 
 /// Checks the guards in a file. `spy` is a script like [`SPY`].
 pub fn check(file: &str, spy: &str) {
-    let passed: Vec<String> = table::<Guard>(file).iter().flat_map(|guard| guard.passed_faults(spy)).collect();
+    let passed: Vec<String> =
+        table::<Guard>(file).iter().flat_map(|guard| guard.passed_faults(spy)).collect();
     assert!(passed.is_empty(), "these fail open: {passed:#?}");
 }

@@ -1,9 +1,7 @@
 //! The facts that the agents read in the ConfigMap of their shard.
 
 use kube::ResourceExt;
-use multigres_agent::facts::{
-    Claim, Facts, FirstData, Founding, Single, Standbys, Trial,
-};
+use multigres_agent::facts::{Claim, Facts, FirstData, Founding, Single, Standbys, Trial};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, RECOVERED, Truth, condition};
 

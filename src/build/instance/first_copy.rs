@@ -10,7 +10,9 @@ use super::parameters::CONFIGURATION_PATH;
 use super::{own_image, pgbackrest, recovery};
 use crate::build::container::{container, env};
 use crate::build::repository::{self, Repository};
-use crate::build::volume::{BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, POOLER_DIR};
+use crate::build::volume::{
+    BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, POOLER_DIR,
+};
 use crate::build::{agent, volume};
 
 /// Name of the init container.

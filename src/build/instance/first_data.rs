@@ -23,4 +23,3 @@ pub fn first_backup(shard: &MultiShardSpec, job: String) -> FirstBackup {
         annotations: annotations.map(|(key, value)| (key.to_owned(), value.to_owned())).into(),
     }
 }
-

@@ -23,7 +23,8 @@ use crate::build::ports::{
 };
 use crate::build::repository::Repository;
 use crate::build::volume::{
-    BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PGCTLD_SOCKET, PGDATA, POOLER_DIR, SOCKET_DIR,
+    BACKUP_PATH, BACKUPS, CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH, PGCTLD_SOCKET, PGDATA,
+    POOLER_DIR, SOCKET_DIR,
 };
 use crate::build::{Environment, agent, internal_tls, pre_stop, repository, topology, volume};
 

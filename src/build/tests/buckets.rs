@@ -106,7 +106,8 @@ fn the_processes_that_move_wal_fit_the_memory() {
         }
         let [instance, job] = instance_and_restore(&shard);
         for (pod, name) in [(&instance, "pgctld"), (&job, "data")] {
-            let settings: Value = serde_json::from_str(env(container(pod, name), "MULTIGRES_AGENT").unwrap()).unwrap();
+            let settings: Value =
+                serde_json::from_str(env(container(pod, name), "MULTIGRES_AGENT").unwrap()).unwrap();
             assert_eq!(settings["walProcesses"], expected, "{name}: {limits}");
         }
     }

@@ -61,7 +61,12 @@ fn every_component_uses_only_the_internal_certificate() {
             match container.name.as_str() {
                 // It speaks plain text, so only the pooler in its own pod may reach it.
                 "pgctld" => assert_eq!(arg(container, "grpc-bind-address"), Some("127.0.0.1")),
-                "postgres-exporter" | agent::INSTALL | "name-user" | "install-pgctld" | "check-image" | "copy-data" => {}
+                "postgres-exporter"
+                | agent::INSTALL
+                | "name-user"
+                | "install-pgctld"
+                | "check-image"
+                | "copy-data" => {}
                 "etcd" => {
                     for (option, file) in
                         [("cert-file", "tls.crt"), ("key-file", "tls.key"), ("trusted-ca-file", "ca.crt")]

@@ -24,8 +24,16 @@ fn each_component_of_a_pod_serves_metrics_on_its_own_port() {
         let mut ports = BTreeSet::new();
         for container in containers(&pod) {
             let expected = match container.name.as_str() {
-                "etcd" | "postgres-exporter" | "install-pgctld" | "pgbackrest" | "for-poolers"
-                | "check-bucket" | "check-image" | "copy-data" | "name-user" | agent::INSTALL => None,
+                "etcd"
+                | "postgres-exporter"
+                | "install-pgctld"
+                | "pgbackrest"
+                | "for-poolers"
+                | "check-bucket"
+                | "check-image"
+                | "copy-data"
+                | "name-user"
+                | agent::INSTALL => None,
                 "pgctld" => Some("9465"),
                 _ => Some("9464"),
             };

@@ -7,7 +7,7 @@ use crate::postgres::last_error;
 use crate::system::outcome::refusal;
 use crate::system::programs::Ended;
 
-/// Words of errors that another attempt may not meet. pg_restore prints no codes.
+/// Words of errors that another attempt may not meet. `pg_restore` prints no codes.
 const PASSING: [&str; 6] = [
     "FATAL:",
     "connection to server",

@@ -116,9 +116,7 @@ impl Job {
             _ => self.replay(target, None)?,
         };
         let until = Log::read(&self.server.log())?.last_commit();
-        let part = |before: &str, text: Option<String>| {
-            text.map(|text| format!("{before}{text}")).unwrap_or_default()
-        };
+        let part = |before: &str, text: Option<String>| text.map_or_default(|text| format!("{before}{text}"));
         let gap = match ending {
             Ending::Promoted(gap) => part(". Later commits are lost: ", gap),
             Ending::Unreached => bail!(
@@ -279,6 +277,7 @@ struct End<'a> {
 
 impl End<'_> {
     /// `accepted` is None unless a shard comes back, and then has the position from which its user gives up all commits.
+    #[expect(clippy::option_option, reason = "both levels have a meaning")]
     fn judge(self, accepted: Option<Option<&str>>, lacks_next: impl FnOnce() -> bool) -> Ending {
         let Self { at, last, newest, backed_up, unread } = self;
         // Names begin with the timeline. PostgreSQL finds no timeline after one whose history file is missing.

@@ -67,8 +67,7 @@ fn stored_files(manifest: &str) -> Result<BTreeMap<String, Vec<Part>>> {
         .lines()
         .find_map(|line| line.strip_prefix("option-compress-type="))
         .map(|it| it.trim_matches('"'));
-    let suffix =
-        compression.filter(|name| *name != "none").map(|name| format!(".{name}")).unwrap_or_default();
+    let suffix = compression.filter(|name| *name != "none").map_or_default(|name| format!(".{name}"));
     let mut stored = BTreeMap::<String, Vec<Part>>::new();
     for line in manifest
         .lines()
@@ -93,7 +92,9 @@ fn stored_files(manifest: &str) -> Result<BTreeMap<String, Vec<Part>>> {
             checksum,
         ));
     }
-    stored.values_mut().for_each(|parts| parts.sort_unstable());
+    for parts in stored.values_mut() {
+        parts.sort_unstable();
+    }
     Ok(stored)
 }
 

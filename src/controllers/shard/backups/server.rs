@@ -21,7 +21,7 @@ use serde_json::json;
 use crate::api_error;
 use crate::apply::{Drift, MANAGER};
 use crate::build::{Manifest, backup_server};
-use crate::controllers::child::{Pass, pods};
+use crate::controllers::child::{Pass, pods, upgrade};
 use crate::controllers::shard::Context;
 use crate::observe::{FailedCheck, NO_IMAGE, ObjectKey, Observed};
 
@@ -58,6 +58,10 @@ pub async fn plan(
         server.health = health(shard, cx, &seen).await;
     }
     server.wanted = images(manifest);
+    if let Some(template) = server.template.as_mut().filter(|_| upgrade::is_held(shard)) {
+        // It keeps its template until the upgrade begins, so no backup must wait for that.
+        (template.is_outdated, server.wanted) = (false, template.images.clone());
+    }
     let is_unneeded = is_unneeded(shard, cx, state);
     let pools =
         shard.spec.pools.iter().filter(|pool| backup_server::images(pool) == server.wanted.each_ref());

@@ -137,7 +137,11 @@ impl Image {
             .on_debian(&layer::MULTIGRES, "65532")
             .with(Source::Binary(binary), "usr/local/bin/multigres-operator");
         image.settings.entrypoint = vec!["/usr/local/bin/multigres-operator".to_owned()];
-        if agent.exists() { image.with(Source::Binary(agent), "usr/local/bin/multigres-agent") } else { image }
+        if agent.exists() {
+            image.with(Source::Binary(agent), "usr/local/bin/multigres-agent")
+        } else {
+            image
+        }
     }
 
     /// PostgreSQL 15 of Debian 12 with the directories of the official image: `docker.io/library/postgres:TAG`.
