@@ -16830,6 +16830,8 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: multigres-operator
+      annotations:
+        multigres.com/agent-image: multigres-operator:0.1.0
     spec:
       serviceAccountName: multigres-operator
       terminationGracePeriodSeconds: 30
@@ -16857,6 +16859,11 @@ spec:
             fieldRef:
               apiVersion: v1
               fieldPath: metadata.namespace
+        - name: AGENT_IMAGE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.annotations['multigres.com/agent-image']
         ports:
         - name: webhooks
           containerPort: 9443

@@ -1,4 +1,4 @@
-//! The times of a shard that depend on each other, on scripts or on Multigres: those of elections, recoveries, handovers,
+//! The times of a shard that depend on each other, on the agent or on Multigres: those of elections, recoveries, handovers,
 //! returning instances and backups. The operator's `times/tests.rs` asserts their order.
 
 use std::time::Duration;
@@ -45,5 +45,5 @@ pub(crate) const UNMEASURED: Duration = Duration::from_hours(6);
 
 /// Shortest and longest time between two looks at a backup. Each starts programs beside the copy, and slows it.
 pub const LOOK_INTERVALS: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));
-/// Time without a sign of life after which an attempt is over. Its script ends itself after 30 minutes without a poll.
+/// Time without a sign of life after which an attempt is over. The agent ends it after 30 minutes without a poll.
 pub const SILENCE: Duration = Duration::from_mins(45);

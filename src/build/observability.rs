@@ -44,7 +44,7 @@ pub fn with_metrics(container: Container, pods: &PodSettings) -> Container {
 /// Lets pgctld serve its metrics, if the cluster asks for them.
 ///
 /// Every program that is started in the container inherits the variables. A second pgctld would exit at once,
-/// because the port is in use. So probes and scripts must not start one, or must unset `OTEL_METRICS_EXPORTER`.
+/// because the port is in use. So probes and the agent must not start one, or must unset `OTEL_METRICS_EXPORTER`.
 pub fn with_pgctld_metrics(container: Container, pods: &PodSettings) -> Container {
     with_metrics_port(container, pods, PGCTLD_METRICS_PORT, PGCTLD_METRICS)
 }

@@ -1,4 +1,4 @@
-//! The order of the times, including those in scripts and pod templates.
+//! The order of the times, including those in the agent and in pod templates.
 
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_planner::times::*;

@@ -17,7 +17,7 @@ pub struct Owner {
 }
 
 impl Owner {
-    /// An owner. Its text is safe in keys, paths and scripts, because other characters are replaced.
+    /// An owner. Its text is safe in keys and paths, because other characters are replaced.
     pub fn new(namespace: &str, cluster: &str, kubernetes: &str) -> Self {
         let [namespace, cluster, kubernetes] =
             [namespace, cluster, kubernetes].map(|part| part.replace(|c| !is_plain(c), "-"));

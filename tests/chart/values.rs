@@ -58,7 +58,7 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
             container("/args"),
             json!(["run", "--topology=absent"]),
         ),
-        (json!({ "extraEnv": [{ "name": "A", "value": "b" }] }), container("/env/1/name"), json!("A")),
+        (json!({ "extraEnv": [{ "name": "A", "value": "b" }] }), container("/env/2/name"), json!("A")),
         (
             json!({ "crds": { "create": false } }),
             ("CustomResourceDefinition//toposervers.multigres.com", String::new()),

@@ -76,6 +76,8 @@ fn pgctld(verb: &str) -> Result<Command> {
     let mut pgctld =
         program(if BORROWED.join("bin/pgctld").has()? { "pgctld" } else { "/usr/local/bin/pgctld" });
     pgctld.args([verb, "--pooler-dir"]).arg(&*VOLUME).env("PGDATA", &*DATA);
+    // The port for metrics belongs to the pgctld that serves.
+    pgctld.env_remove("OTEL_METRICS_EXPORTER");
     Ok(pgctld)
 }
 

@@ -1,6 +1,6 @@
 //! Plans the next step of a shard's backups.
 //!
-//! A backup is a detached script in the pod of an instance, which the operator polls. It outlives the process that
+//! A backup is a detached process in the pod of an instance, which the operator polls. It outlives the process that
 //! started it. A shard has one backup at a time, and each attempt is recorded before it starts. A recorded attempt that
 //! this process does not follow, because another process started it or the connection broke, is followed to its end
 //! before anything else starts. So a MultigresBackup never gets two backups.
