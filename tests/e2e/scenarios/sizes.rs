@@ -163,12 +163,23 @@ pub async fn a_rewind_gets_removed_wal_from_the_archive(bench: &mut Bench) -> an
 pub async fn unrewindable_data_is_restored_in_place(bench: &mut Bench) -> anyhow::Result<()> {
     let trial = loaded(bench, "a former primary without the WAL for its rewind").await?;
     let (cluster, former) = (trial.cluster, trial.pod(Primary).to_owned());
-    // The next pod writes this file again.
-    let without_archive = r"rm -rf /data/rewound
-        printf '\n[multigres:archive-get]\nrepo1-path=/nowhere\n' >>/data/pgbackrest/pgbackrest.conf";
+    // Each new pod writes these settings again. A restore removes the marker, and so ends the fault.
+    let without_archive = r"settings=/data/pgbackrest/pgbackrest.conf
+        [ ! -e /data/pg_data/lacks-archive ] || grep -q nowhere $settings ||
+            printf '\n[multigres:archive-get]\nrepo1-path=/nowhere\n' >>$settings";
     trial.run(&[Down(Primary)]).await?;
-    trial.shell(Primary, without_archive, "").await?;
-    ensure!(returns_as_copy(trial, None).await?, "the former primary could be rewound");
+    trial.shell(Primary, "rm -rf /data/rewound; touch /data/pg_data/lacks-archive", "").await?;
+    let keeps_fault = async {
+        loop {
+            // This fails while the pod is replaced.
+            let _ = cluster.shell_beside_postgres(&former, without_archive).await;
+            sleep(Duration::from_secs(1)).await;
+        }
+    };
+    tokio::select! {
+        is_copy = returns_as_copy(trial, None) => ensure!(is_copy?, "the former primary could be rewound"),
+        () = keeps_fault => {}
+    }
     cluster
         .shell_beside_postgres(&former, "ls /data/rewound/*Z/0*")
         .await
