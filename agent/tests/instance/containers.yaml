@@ -13,7 +13,7 @@
   setup: *image
   script: |
     stub pgctld 'echo "$PATH" | cut -d : -f 1-3 | sed "s|$ROOT||g"; echo $LANG'; mkdir programs; cp /bin/cat programs/pgbackrest
-    PATH=$PATH:$ROOT/programs; ends install-pgctld; ends install-pgctld
+    PATH=$ROOT/stubs:$ROOT/programs:$PATH; ends install-pgctld; ends install-pgctld
     multigres/bin/pgbackrest /proc/self/cmdline | tr '\0' ' ' | sed "s|$ROOT||g"; LANG= multigres-agent instance multigres/bin/pgctld 2>/dev/null
   prints: >-
     0 0 /multigres/lib/ld.so --argv0 /multigres/bin/pgbackrest --library-path /multigres/lib /multigres/lib/pgbackrest /proc/self/cmdline

@@ -19,7 +19,7 @@ fn an_interrupted_tier_ends_its_builds_and_spares_its_caller() -> anyhow::Result
     for (file, content) in [
         ("tests/run.sh", include_str!("../../../run.sh")),
         ("debug/testbed", BUILD),
-        ("Makefile", "testbed-program:"),
+        ("Makefile", "testbed-program agent-program:"),
     ] {
         let file = root.path().join(file);
         fs::create_dir_all(file.parent().unwrap())?;
