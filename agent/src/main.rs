@@ -82,6 +82,8 @@ fn command(arguments: &[&str]) -> Result<i32> {
             say!("{}", multigres_agent::VERSION);
             Ok(0)
         }
-        _ => bail!("{arguments:?} is no command. Only the pods of the Multigres operator run this program"),
+        _ => {
+            bail!("{arguments:?} is not a command. Only the pods of the Multigres operator run this program")
+        }
     }
 }

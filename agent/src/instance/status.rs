@@ -22,7 +22,7 @@ pub fn pg_isready(arguments: &[&str]) -> Result<i32> {
     if has_just_accepted()? {
         return Ok(0);
     }
-    // pgctld asks if the process in this file exists. If that is no server, it would never start one.
+    // pgctld asks if the process in this file exists. If that is not a server, it would never start one.
     if POSTMASTER.has()? {
         server::remove_stale_locks()?;
     }

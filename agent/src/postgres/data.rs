@@ -27,7 +27,7 @@ impl Control {
     }
 
     pub fn position(&self, name: &str) -> Result<Position> {
-        Position::parse(&self.get::<String>(name)?).with_context(|| format!("{name:?} is no position"))
+        Position::parse(&self.get::<String>(name)?).with_context(|| format!("{name:?} is not a position"))
     }
 }
 
