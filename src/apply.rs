@@ -28,6 +28,7 @@ use multigres_crds::labels;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+pub use self::held::Keeps;
 use crate::build::{Manifest, Ownership};
 use crate::memory::{Memories, PerObject};
 use crate::observe::{ObjectKey, Observed, content};
@@ -39,6 +40,8 @@ use requests::raw;
 
 /// The field manager of everything that the operator applies.
 pub const MANAGER: &str = "multigres-operator";
+/// Field manager of an image that [`Applier::lend_agent`] has set.
+pub const AGENT_MANAGER: &str = "multigres-operator-agent";
 
 /// Time in which a watch is expected to report a new object. Until then, the object is not looked up.
 pub const CACHE_DELAY: Duration = Duration::from_secs(5);
@@ -211,11 +214,22 @@ impl Applier {
         owner: &OwnerReference,
         cached: Cached<'_>,
     ) -> Result<Applied, ApplyError> {
+        self.ensure_keeping(Keeps::Nothing, manifest, owner, cached).await
+    }
+
+    /// Like [`Self::ensure`], but an existing object keeps some parts.
+    pub async fn ensure_keeping(
+        &self,
+        keeps: Keeps,
+        manifest: &Manifest,
+        owner: &OwnerReference,
+        cached: Cached<'_>,
+    ) -> Result<Applied, ApplyError> {
         let object = WantedObject {
             api: self.api(&manifest.resource, &manifest.namespace),
             key: manifest.key(),
             owner_uid: &owner.uid,
-            digest: digest(manifest),
+            digest: digest(manifest, keeps),
         };
         let verified = self.verified.get(&owner.uid, &object.key);
         if let (Cached::Present(seen), Some(verified)) = (cached, verified)
@@ -236,7 +250,7 @@ impl Applier {
                 // If the manifest is the same as before, somebody else has changed the object.
                 let is_same_manifest =
                     verified.is_some_and(|verified| verified.desired == Some(object.digest));
-                let desired = held::keep(manifest.keeps, desired, &live);
+                let desired = held::keep(keeps, desired, &live);
                 self.update(&object, desired, live, is_same_manifest).await
             }
         }
@@ -403,7 +417,7 @@ impl Applier {
             && self
                 .verified
                 .get(owner_uid, &manifest.key())
-                .is_some_and(|verified| verified.desired == Some(digest(manifest)))
+                .is_some_and(|verified| verified.desired == Some(digest(manifest, Keeps::Nothing)))
     }
 
     /// Records that an owner has lost an object, so that it is recreated at once.
@@ -433,9 +447,9 @@ impl Manifest {
 }
 
 /// Digest of a manifest. The owner is not part of it, because digests are remembered for each owner.
-fn digest(manifest: &Manifest) -> u64 {
+fn digest(manifest: &Manifest, keeps: Keeps) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (content(&manifest.body), manifest.ownership, manifest.keeps).hash(&mut hasher);
+    (content(&manifest.body), manifest.ownership, keeps).hash(&mut hasher);
     hasher.finish()
 }
 

@@ -51,7 +51,7 @@ pub use instance::initdb::CHECK_INITDB;
 pub use instance::parameters::needs_restart;
 pub use instance::pooler::pooler_host;
 pub use instance::{direct, pgbackrest, pooler_role, reload};
-pub use manifest::{Keeps, Manifest, Ownership};
+pub use manifest::{Manifest, Ownership};
 pub use multi_cell::READS;
 pub use multi_shard::{ShardFacts, shard_objects};
 pub use observability::{METRICS_PORT, POD_MONITOR, SCRAPED_PORTS, TARGET_LABELS, pod_monitor, pod_monitors};

@@ -1,4 +1,4 @@
-//! What the operator asks of the agent beside a running PostgreSQL.
+//! The calls that the operator makes to the agent beside a running PostgreSQL.
 //!
 //! The server starts the agent with `COPY TO PROGRAM`. Its input is a [`Call`] as JSON, in base64. Its output is a
 //! `Result<T, String>` as JSON, whose `T` each call names.
@@ -158,7 +158,7 @@ pub struct Contents {
     pub archived_bytes: u64,
     /// The free bytes of a volume.
     pub room: Option<u64>,
-    /// How much was listed.
+    /// The part that was listed.
     pub coverage: Coverage,
 }
 
@@ -171,7 +171,7 @@ pub struct BackupFiles {
     pub bytes: u64,
 }
 
-/// How much of a repository a survey has seen.
+/// The part of a repository that a survey has seen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Coverage {
     /// True if WAL before the newest backup is left to the next survey. Its times are not offered until then.

@@ -1,4 +1,4 @@
-//! What an instance must know about its shard. The operator keeps it in the shard's ConfigMap, so a change restarts no pod.
+//! The facts that an instance needs about its shard. The operator keeps them in the shard's ConfigMap, so a change restarts no pod.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub struct Facts {
     pub database: String,
     /// Host names of the instances that vote. Each begins with the name of its pod.
     pub voters: Vec<String>,
-    /// What to do if no backup can be read. None if the instances may create an empty database.
+    /// The advice if no backup can be read. None if the instances may create an empty database.
     pub advice: Option<String>,
     /// True after the first backup of the shard.
     pub had_backup: bool,
@@ -103,7 +103,7 @@ pub struct Founding {
     pub pod: String,
     /// The end of its turn, in seconds since 1970. Afterwards, each pooler tries.
     pub until: i64,
-    /// What it creates.
+    /// The data that it creates.
     pub data: FirstData,
 }
 

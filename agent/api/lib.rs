@@ -1,4 +1,4 @@
-//! What the operator and the agent in its pods tell each other. `../README.md` has the map of the agent.
+//! The messages between the operator and the agent in its pods. `../README.md` has the map of the agent.
 //!
 //! A pod keeps its agent until it is replaced, so the operator also meets earlier ones. These ignore unknown fields of the
 //! [`facts`]. The lines of the [`reports`] never change. A pod whose agent has another [`VERSION`] borrows the operator's for

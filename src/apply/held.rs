@@ -5,7 +5,18 @@ use multigres_agent::facts::{self, Facts};
 use multigres_planner::shell;
 use serde_json::Value;
 
-use crate::build::{Keeps, renewed};
+use crate::build::renewed;
+
+/// The parts that an existing object keeps for the pods of an earlier release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Keeps {
+    /// It gets all of the manifest.
+    Nothing,
+    /// A ConfigMap keeps the files that the manifest lacks.
+    Scripts,
+    /// A workload keeps its pod template, and a ConfigMap all files.
+    Pods,
+}
 
 /// The fields that stay. Claims still grow, but their StatefulSet is not created again, because it would lose its template.
 const KEPT: [&str; 3] = ["/spec/template", "/spec/volumeClaimTemplates", "/data"];

@@ -7,8 +7,8 @@ use multigres_crds::labels;
 use multigres_crds::v1alpha1::Retention;
 use serde_json::{Value, json};
 
-use super::{Applier, ApplyError, MANAGER, Version, is_gone, patch_params, raw};
-use crate::build::Manifest;
+use super::{AGENT_MANAGER, Applier, ApplyError, MANAGER, Version, is_gone, patch_params, raw};
+use crate::build::{Manifest, agent};
 use crate::observe::{ObjectKey, Observed};
 
 /// Field of a StatefulSet that decides if the claims of removed pods are kept.
@@ -108,6 +108,14 @@ impl Applier {
     pub async fn annotate_pod(&self, key: &ObjectKey, annotations: Value) -> Result<(), ApplyError> {
         let patch = json!({ "metadata": { "annotations": annotations } });
         self.route(&ApiResource::erase::<Pod>(&()), key, patch).await
+    }
+
+    /// Lets a pod copy the agent from another image than its workload has.
+    pub async fn lend_agent(&self, key: &ObjectKey, image: &str) -> Result<(), ApplyError> {
+        let params = PatchParams { field_manager: Some(AGENT_MANAGER.to_owned()), ..PatchParams::default() };
+        let patch = json!({ "spec": { "initContainers": [{ "name": agent::INSTALL, "image": image }] } });
+        let api = self.api(&ApiResource::erase::<Pod>(&()), &key.namespace);
+        self.call(key, api.patch(&key.name, &params, &Patch::Strategic(patch))).await.map(drop)
     }
 
     async fn route(&self, resource: &ApiResource, key: &ObjectKey, patch: Value) -> Result<(), ApplyError> {

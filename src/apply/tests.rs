@@ -26,7 +26,6 @@ fn owner() -> OwnerReference {
 /// A Deployment with this label in its selector, which is immutable.
 fn deployment(app: &str) -> Manifest {
     Manifest {
-        keeps: crate::build::Keeps::Nothing,
         resource: ApiResource::erase::<Deployment>(&()),
         namespace: "n".into(),
         name: "d".into(),

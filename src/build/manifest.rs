@@ -22,22 +22,9 @@ pub struct Manifest {
     pub name: String,
     /// Ownership of the object by the child that it was built from.
     pub ownership: Ownership,
-    /// What an existing object keeps for the pods of an earlier release.
-    pub keeps: Keeps,
     /// `apiVersion`, `kind`, `metadata` and content. No status, no owner references, no nulls. Copies share it,
     /// because each reconciliation copies all manifests and changes few.
     pub body: Arc<Value>,
-}
-
-/// What an existing object keeps for the pods of an earlier release.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Keeps {
-    /// It gets all of the manifest.
-    Nothing,
-    /// A ConfigMap keeps the files that the manifest lacks.
-    Scripts,
-    /// A workload keeps its pod template, and a ConfigMap all files.
-    Pods,
 }
 
 /// Ownership of an object by the child that it was built from.
@@ -75,7 +62,6 @@ impl Manifest {
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             ownership: Ownership::Controlled,
-            keeps: Keeps::Nothing,
             resource,
             body,
         }

@@ -93,12 +93,5 @@ pub fn pod_monitor(cluster: &MultigresCluster) -> Option<Manifest> {
             "podMetricsEndpoints": endpoints,
         },
     });
-    Some(Manifest {
-        resource,
-        namespace,
-        name,
-        ownership: Ownership::Controlled,
-        keeps: super::Keeps::Nothing,
-        body: body.into(),
-    })
+    Some(Manifest { resource, namespace, name, ownership: Ownership::Controlled, body: body.into() })
 }

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::autoscalers::Autoscalers;
 use super::placement::PodPlacement;
+use crate::apply::AGENT_MANAGER;
 use crate::build::{CHECK_INITDB, ROOT_FLAG, agent, internal_tls, renewed};
 
 /// The containers that serve: the first one runs PostgreSQL, and clients and standbys connect through the second.
@@ -96,8 +97,13 @@ impl Instance {
             let (name, image) = (container["name"].as_str()?, container["image"].as_str()?);
             Some((name.to_owned(), image.to_owned()))
         };
-        let images: BTreeMap<_, _> =
+        let mut images: BTreeMap<_, _> =
             both(&pod["spec"], ["containers", "initContainers"]).filter_map(image).collect();
+        let mut managers = pod["metadata"]["managedFields"].as_array().into_iter().flatten();
+        // The operator has given it the same agent from another image.
+        if managers.any(|entry| entry["manager"] == AGENT_MANAGER) {
+            images.remove(agent::INSTALL);
+        }
         let readiness = readiness(pod);
         let has_ended = matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
         Self {

@@ -158,7 +158,7 @@ impl ServerCertVerifier for AnyCertificate {
     }
 }
 
-/// What a server says to a new connection. The numbers are the exit codes of `pg_isready`.
+/// The answer of a server to a new connection. The numbers are the exit codes of `pg_isready`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
     Accepts = 0,

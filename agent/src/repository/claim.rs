@@ -153,7 +153,7 @@ fn await_release(prefix: &impl Prefix, owner: &str, former: &str, entry: &str) -
     Ok(())
 }
 
-/// What the archive may lack after a takeover.
+/// The WAL that the archive may lack after a takeover.
 fn silence(prefix: &impl Prefix, owner: &str, former: &str) -> Result<Option<String>> {
     let is_released = has_answer(&prefix.entries(owner)?, "closed", former);
     Ok((!is_released)

@@ -16,7 +16,7 @@ use crate::system::files::Files;
 use crate::system::programs::seconds;
 use crate::system::{pause, pod_name};
 
-/// What is known about the other voters. The best of them counts.
+/// The state of the other voters. The best of them counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Peers {
     /// The shard has no other.

@@ -64,7 +64,7 @@ pub fn end_on_signals() -> Result<()> {
     Ok(())
 }
 
-/// What the first process of a container must handle.
+/// An event that the first process of a container must handle.
 pub enum Event {
     /// The container is told to end.
     Stop,

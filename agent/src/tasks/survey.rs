@@ -58,7 +58,7 @@ struct Survey<'a> {
     memory: &'a Path,
 }
 
-/// What one item has.
+/// The findings about one item.
 #[derive(Clone)]
 struct Found {
     bytes: u64,

@@ -11,8 +11,6 @@ use crate::build::ports::PGBACKREST;
 use crate::build::volume::PGDATA;
 use crate::build::{Environment, volume};
 
-/// The settings with which PostgreSQL archives its WAL. The pooler writes them.
-pub const SETTINGS: &str = "/data/pgbackrest/pgbackrest.conf";
 /// Common name of the certificate. Multigres v0.1.0 accepts no other, and expects it in the names of the files.
 const NAME: &str = "pgbackrest";
 const CERTIFICATE: &str = "pgbackrest-tls";

@@ -9,7 +9,7 @@ use multigres_crds::labels::{self, Component};
 
 use super::wanted::Wanted;
 use super::{Context, volumes};
-use crate::apply::{Applied, ApplyError, Outcome, OwnerReference, Version};
+use crate::apply::{Applied, ApplyError, Keeps, Outcome, OwnerReference, Version};
 use crate::build::Manifest;
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
@@ -46,6 +46,19 @@ pub async fn apply<'a, K>(
 where
     K: Resource<DynamicType = ()>,
 {
+    apply_keeping(owner, cx, manifests, |_| Keeps::Nothing).await
+}
+
+/// Like [`apply`], but existing objects keep some parts.
+pub async fn apply_keeping<'a, K>(
+    owner: &K,
+    cx: &Context,
+    manifests: impl IntoIterator<Item = &'a Manifest>,
+    keeps: impl Fn(&Manifest) -> Keeps,
+) -> Application
+where
+    K: Resource<DynamicType = ()>,
+{
     let reference = OwnerReference::to(owner);
     let (mut result, mut created, mut total) = (Application::default(), 0, 0);
     for manifest in manifests {
@@ -56,7 +69,7 @@ where
             result.uncached.push(key);
             continue;
         }
-        match cx.applier.ensure(manifest, &reference, seen.as_ref().into()).await {
+        match cx.applier.ensure_keeping(keeps(manifest), manifest, &reference, seen.as_ref().into()).await {
             Ok(Applied { outcome, immutable, version }) => {
                 result.versions.extend(version.map(|version| (key.clone(), version)));
                 if immutable.is_empty() {

@@ -15,7 +15,7 @@ use multigres_crds::v1alpha1::{READY, StringMap, condition};
 use multigres_planner::{Moment, Reason};
 use serde::de::DeserializeOwned;
 
-use super::{Child, Context, Report};
+use super::{Child, Context, Report, agent};
 use crate::api_error;
 use crate::build::{Manifest, job};
 use crate::cluster_domain;
@@ -61,11 +61,14 @@ pub struct Reading {
     pause: Duration,
 }
 
-/// Adds the first obstacle of the child's pods to its report.
+/// Adds the first obstacle of the child's pods to its report. A lost image of the agent is replaced.
 pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifest], report: &mut Report) {
     let (uid, memory) = (child.uid_str(), &cx.memory.obstacles);
     let workloads = built.iter().filter_map(|manifest| waiting_workload(cx, manifest));
     let waiting: Vec<Waiting> = workloads.chain(waiting_restore(cx, uid)).collect();
+    for Waiting { key, seen, labels } in &waiting {
+        report.troubles.extend(agent::replace_lost_image(child, cx, (key, seen), labels).await.err());
+    }
     let not_ready = condition(child.conditions(), READY).filter(|ready| ready.status == "False");
     let since = not_ready.map(|ready| ready.last_transition_time.0);
     let is_explained = report.troubles.iter().any(|trouble| trouble.reason == Reason::VolumeLost);

@@ -10,7 +10,7 @@ use multigres_crds::v1alpha1::ReadSecret;
 use multigres_planner::Reason;
 
 use super::finalizer::{self, Finalization};
-use super::objects::{Application, apply, prune_objects};
+use super::objects::{Application, apply_keeping, prune_objects};
 use super::roots::{self, Standing};
 use super::volumes::retention::Holder;
 use super::wanted::Wanted;
@@ -62,9 +62,9 @@ impl Pass<'_> {
         if is_stopped || (unrecorded.is_some() && child.awaits_record(cx)) {
             self.wanted.hold_new_pods(|key| cx.objects.get(key));
         }
-        upgrade::hold(child, cx, &mut self.wanted.manifests);
+        let keeps = upgrade::keeps(child, cx, &self.wanted.manifests);
         let mut troubles = mem::take(&mut self.result.troubles);
-        self.result = apply(child, cx, &self.wanted.manifests).await;
+        self.result = apply_keeping(child, cx, &self.wanted.manifests, keeps).await;
         troubles.append(&mut self.result.troubles);
         if self.may_prune {
             troubles.extend(prune_objects(cx, &self.wanted, child.uid_str()).await);

@@ -9,27 +9,35 @@ use multigres_crds::v1alpha1::{MultiShard, MultigresBackupStatus, UpgradePhase};
 
 use super::tenant::InCluster;
 use super::{Child, Context};
-use crate::build::{Keeps, Manifest};
+use crate::apply::Keeps;
+use crate::build::Manifest;
 
 /// True while a child keeps the pod templates of an earlier release. Nobody would tell a standalone one when to stop.
 pub fn is_held<K: Child>(child: &K) -> bool {
     !child.is_standalone() && migration::has_earlier_templates(K::CHILD_KIND, child.pods())
 }
 
-/// Lets the workloads of a held child keep their pod templates, and a shard the scripts and settings of these pods. The
-/// scripts stay until the last pod that runs them is gone.
-pub fn hold<K: Child>(child: &K, cx: &Context, manifests: &mut [Manifest]) {
+/// Tells what each of these objects keeps: the workloads of a held child their pod templates, and a shard the scripts and
+/// settings of these pods. The scripts stay until the last pod that runs them is gone.
+pub fn keeps<K: Child>(
+    child: &K,
+    cx: &Context,
+    manifests: &[Manifest],
+) -> impl Fn(&Manifest) -> Keeps + use<K> {
     let is_workload = |manifest: &Manifest| manifest.replicas().is_some();
     // A workload that is created again has today's template, which needs today's settings.
     let all_exist =
         manifests.iter().filter(|it| is_workload(it)).all(|it| cx.objects.get(&it.key()).is_some());
-    for manifest in manifests {
-        let has_files = K::CHILD_KIND == ChildKind::MultiShard && manifest.resource.kind == "ConfigMap";
-        if is_held(child) && (is_workload(manifest) || (has_files && all_exist)) {
-            manifest.keeps = Keeps::Pods;
-        } else if has_files && runs_scripts(child, cx) {
-            manifest.keeps = Keeps::Scripts;
-        }
+    let of_workloads = if is_held(child) { Keeps::Pods } else { Keeps::Nothing };
+    let of_files = match K::CHILD_KIND {
+        ChildKind::MultiShard if is_held(child) && all_exist => Keeps::Pods,
+        ChildKind::MultiShard if runs_scripts(child, cx) => Keeps::Scripts,
+        _ => Keeps::Nothing,
+    };
+    move |manifest| match manifest.resource.kind.as_str() {
+        "ConfigMap" => of_files,
+        _ if is_workload(manifest) => of_workloads,
+        _ => Keeps::Nothing,
     }
 }
 

@@ -415,14 +415,7 @@ mod tests {
     fn manifest<K: kube::Resource<DynamicType = ()>>(body: Value) -> Manifest {
         let name = body["metadata"]["name"].as_str().unwrap().to_owned();
         let (resource, ownership) = (ApiResource::erase::<K>(&()), crate::build::Ownership::Controlled);
-        Manifest {
-            resource,
-            namespace: "ns".to_owned(),
-            name,
-            body: body.into(),
-            ownership,
-            keeps: crate::build::Keeps::Nothing,
-        }
+        Manifest { resource, namespace: "ns".to_owned(), name, body: body.into(), ownership }
     }
 
     #[test]

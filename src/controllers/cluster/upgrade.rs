@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 use kube::ResourceExt;
 use kube::api::ApiResource;
 use multigres_crds::kind::{ChildKind, StoredObject};
-use multigres_crds::labels::Labels;
 use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::{ChangesStatus, MultiShard, MultigresCluster, UpgradePhase, UpgradeStatus};
 use multigres_crds::{migration, with_child_type};
@@ -20,7 +19,7 @@ use serde_json::json;
 use self::phase::Obstacle;
 use super::{Context, window};
 use crate::controllers::child::tenant::InCluster;
-use crate::controllers::child::{topology, upgrade};
+use crate::controllers::child::{Child, topology, upgrade};
 use crate::controllers::runtime::stores;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
@@ -115,8 +114,7 @@ async fn obstacle(
     let mut found = Obstacle::None;
     for shard in &running.shards {
         let Some(wanted) = same(wanted, shard) else { continue };
-        let selector = Labels::of_shard(&shard.spec.names()).selector();
-        let pods = cx.objects.labeled(shard.namespace_str(), "Pod", &selector);
+        let pods = shard.instances(cx);
         let nodes: BTreeSet<_> =
             pods.iter().filter_map(|(_, pod)| pod.instance.as_ref()?.placement.node.as_ref()).collect();
         if let Some(step) = migration::step_for_backups(&shard.spec, &wanted.spec, nodes.len()) {

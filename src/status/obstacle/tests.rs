@@ -58,6 +58,20 @@ fn a_drain_of_a_shared_node_says_what_it_waits_for() {
 }
 
 #[test]
+fn a_failed_pull_of_the_agent_names_the_pull_secrets() {
+    let container = json!({
+        "name": agent::INSTALL, "image": "i", "imageID": "", "ready": false, "restartCount": 0,
+        "state": {"waiting": {"reason": "ErrImagePull", "message": "401"}},
+    });
+    let found = of_pod(&pod(&Value::Null, &json!({"initContainerStatuses": [container]})), &[]).unwrap();
+    assert!(
+        found.trouble.message.contains("401. Pods copy a program from the operator's image"),
+        "{found:?}"
+    );
+    assert!(found.trouble.message.contains("imagePullSecrets of the cluster"), "{found:?}");
+}
+
+#[test]
 fn containers_and_events_say_why_a_node_does_not_start_a_pod() {
     let attach = || event(1, "Warning", "FailedAttachVolume", "Multi-Attach error for volume v");
     for (reason, events, expected) in [

@@ -65,6 +65,7 @@ mod slots;
 mod snapshots;
 mod speed;
 mod stranded;
+mod tags;
 mod takeover;
 pub mod upgrade;
 mod volumes;
@@ -389,6 +390,8 @@ pub const SCENARIOS: &[Scenario] = &[
         replicas::replicas_are_replaced_and_killed,
         "The operator's replicas are replaced, and killed, while users change clusters"
     ),
+    scenario!(tags::a_new_tag_restarts_nothing, "The operator gets a new tag, and the former one is deleted")
+        .on(NodeOptions::default),
     scenario!(upgrade::a_cluster_gets_todays_pods, "The operator is upgraded under writes")
         .on(NodeOptions::default),
     scenario!(upgrade::a_closed_window_restarts_nothing, "An upgrade waits for its window")

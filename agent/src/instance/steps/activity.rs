@@ -13,7 +13,7 @@ use crate::system::processes::in_data;
 /// Bytes in a second that are more than the log lines of a process that only waits.
 const LEAST: u64 = 16384;
 
-/// What the processes of a step have done so far.
+/// The work that the processes of a step have done so far.
 #[derive(Clone, Debug, Default)]
 pub struct Activity {
     moved: u64,

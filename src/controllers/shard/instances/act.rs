@@ -306,9 +306,10 @@ impl Actor<'_> {
             let mut facts = self.facts.clone();
             facts.replicas.insert(pool.name.clone(), replicas);
             let mut built = shard_objects(self.shard, &agent::environment(self.shard, self.cx), &facts);
-            upgrade::hold(self.shard, self.cx, &mut built);
+            let keeps = upgrade::keeps(self.shard, self.cx, &built);
             built.retain(|it| it.key() == key);
-            return objects::apply(self.shard, self.cx, &built).await.troubles.pop().map_or(Ok(true), Err);
+            let mut applied = objects::apply_keeping(self.shard, self.cx, &built, keeps).await;
+            return applied.troubles.pop().map_or(Ok(true), Err);
         }
         // A pool that has left the spec has no manifest.
         let Some(set) =

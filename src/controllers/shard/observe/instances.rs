@@ -1,7 +1,7 @@
 //! Collects the pools and pods of a shard from the caches and its manifests.
 
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels::{self, Labels};
+use multigres_crds::labels;
 use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, PoolType};
 use multigres_planner::reload;
@@ -9,6 +9,7 @@ use multigres_planner::shard::{Outdated, Pod, Pool};
 
 use crate::build::Manifest;
 use crate::build::reload::Configuration;
+use crate::controllers::child::Child;
 use crate::controllers::shard::Context;
 use crate::controllers::shard::instances::joined;
 use crate::controllers::shard::logins::superuser;
@@ -61,7 +62,7 @@ impl Instances {
         // A root changes if a cluster is corrected before it has data.
         let root = &shard.spec.global_topology.root_path;
         let is_former_root = |other: &String| other != root && *other != names::readers_root(root);
-        let labeled = cx.objects.labeled(shard.namespace_str(), "Pod", &Labels::of_shard(&names).selector());
+        let labeled = shard.instances(cx);
         let is_applied =
             shard.status.as_ref().and_then(|status| status.observed_generation) == shard.metadata.generation;
         let wanted = wanted.filter(|_| is_applied && !shard.spec.paused);

@@ -121,10 +121,10 @@ pub fn runtime_root(state: &State) -> PathBuf {
     state.path().join("containerd")
 }
 
-/// Imports an archive of images from standard input into the container runtime.
-pub fn import() -> Command {
+/// Manages the images of the container runtime.
+pub fn images(args: &[&str]) -> Command {
     let mut command = Command::new("ctr");
-    command.arg("--address").arg(CONTAINERD_SOCKET).args(["--namespace=k8s.io", "images", "import", "-"]);
+    command.arg("--address").arg(CONTAINERD_SOCKET).args(["--namespace=k8s.io", "images"]).args(args);
     command
 }
 

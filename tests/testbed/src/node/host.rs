@@ -81,7 +81,8 @@ pub fn import(
     machine: &Machine,
     images: &Arc<BuiltImages>,
 ) -> anyhow::Result<impl Future<Output = anyhow::Result<()>> + use<>> {
-    let (command, images) = (machine.namespaces()?.enter(&components::import()), Arc::clone(images));
+    let (command, images) =
+        (machine.namespaces()?.enter(&components::images(&["import", "-"])), Arc::clone(images));
     let import = tokio::task::spawn_blocking(move || pipe(&images, command));
     Ok(async { import.await? })
 }

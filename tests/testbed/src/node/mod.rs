@@ -272,6 +272,11 @@ impl Node {
         Ok(())
     }
 
+    /// Runs `ctr images` on the node, for example to tag or remove one. The registry does not change.
+    pub async fn images(&self, args: &[&str]) -> anyhow::Result<String> {
+        self.exec(&components::images(args)).await
+    }
+
     /// A new client with all permissions. It must only be used in the runtime in which it was created.
     ///
     /// # Panics
