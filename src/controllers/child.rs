@@ -41,7 +41,7 @@ use self::startup_secrets::memory::ReadSecrets;
 use self::tenant::InCluster;
 use self::topology::credentials::{CredentialSecrets, UserSecrets};
 use super::runtime::context::{self, Layer};
-use crate::build::{Build, Manifest};
+use crate::build::{Build, Environment, Manifest};
 use crate::memory::{Memories, PerObject};
 use crate::observe::{ObjectKey, Observed};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
@@ -94,8 +94,8 @@ pub trait Child:
     }
 
     /// The objects that the child asks for.
-    fn manifests(&self, cx: &Context) -> Vec<Manifest> {
-        self.build(&agent::environment(self, cx))
+    fn manifests(&self, _cx: &Context, env: &Environment) -> Vec<Manifest> {
+        self.build(env)
     }
 
     /// The pods of PostgreSQL, if the child is a shard.

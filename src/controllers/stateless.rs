@@ -16,7 +16,7 @@ use super::child::{
 };
 use super::lost_topology::{self, LostAt};
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
-use crate::build::{Build, Manifest, renewed, routes};
+use crate::build::{Build, Environment, Manifest, renewed, routes};
 use crate::observe::ObjectKey;
 use crate::status::{Requirement, Survey, Trouble};
 use crate::topology::{Access, Error, RecordWrite};
@@ -96,16 +96,16 @@ impl Child for MultiCell {
     own_fields!(MultiCellStatus, CellFindings, LostAt);
 
     /// The budget of autoscaled gateways follows their number. No autoscaler starts a Deployment without pods.
-    fn manifests(&self, cx: &Context) -> Vec<Manifest> {
+    fn manifests(&self, cx: &Context, env: &Environment) -> Vec<Manifest> {
         let gateway = &self.spec.multi_gateway;
         if gateway.autoscaled != Some(true) || gateway.replicas == 0 {
-            return self.build(&cx.environment);
+            return self.build(env);
         }
         let deployment = ObjectKey::new("Deployment", self.namespace_str(), &self.spec.gateway_name());
         let scaled = cx.objects.get(&deployment).map(|seen| seen.workload.desired).filter(|pods| *pods > 0);
         let mut cell = self.clone();
         cell.spec.multi_gateway.replicas = scaled.unwrap_or(gateway.replicas);
-        cell.build(&cx.environment)
+        cell.build(env)
     }
 
     async fn pass(&self, cx: &ContextWith<LostAt>, pass: &mut Pass<'_>) -> (CellFindings, Report) {

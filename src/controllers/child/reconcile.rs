@@ -14,7 +14,7 @@ use super::objects::{Application, apply_keeping, prune_objects};
 use super::roots::{self, Standing};
 use super::volumes::retention::Holder;
 use super::wanted::Wanted;
-use super::{Child, Context, ContextWith, Report, StatusParts, pods, startup_secrets, upgrade};
+use super::{Child, Context, ContextWith, Report, StatusParts, agent, pods, startup_secrets, upgrade};
 use crate::build::Manifest;
 use crate::controllers::runtime::context::Error;
 use crate::controllers::runtime::controller::Controlled;
@@ -91,7 +91,7 @@ async fn reconcile<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<O
     if child.meta().deletion_timestamp.is_some() {
         return finalize(child, cx).await;
     }
-    let built = child.manifests(cx);
+    let built = child.manifests(cx, &agent::environment(child, cx));
     let standing = if child.paused() { Standing::Owner } else { roots::claim(child, cx).await };
     let unsecured = match Holder::of(cx, &ObjectKey::of(child)) {
         Some(holder) => holder.secure(cx).await.err(),
@@ -135,7 +135,7 @@ async fn finalize<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<Op
         Finalization::Done => Ok(None),
         Finalization::Again => Ok(Some(finalizer::RETRY_INTERVAL)),
         Finalization::Waits(trouble) => {
-            let manifests = child.manifests(cx);
+            let manifests = child.manifests(cx, &agent::environment(child, cx));
             let survey = Survey::of(&manifests, |key| cx.objects.get(key));
             let report = Report { troubles: vec![trouble], ..Report::default() };
             write_status(child, cx, &survey, K::Findings::default(), report, None).await?;
