@@ -8,6 +8,7 @@ pub mod calls;
 pub mod facts;
 pub mod info;
 pub mod reports;
+pub mod rules;
 pub mod settings;
 pub mod wal;
 

@@ -14,6 +14,7 @@ use std::fs;
 use std::net::Ipv4Addr;
 use std::process::Command;
 
+use multigres_agent::rules::General;
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec};
 use multigres_operator::build::{Build, Environment};
@@ -284,20 +285,10 @@ async fn own_rules_neither_lock_out_the_components_nor_open_a_database() {
     shard.spec.pg_hba = from_value(rules).unwrap();
     let manifests = shard.build(&Environment::default());
     let files = manifests.iter().find(|manifest| manifest.name == shard.spec.names().pg_hba()).unwrap();
-    for (name, text) in files.body["data"].as_object().unwrap() {
-        // The parameters are not under test.
-        if name != "postgresql.conf" {
-            fs::write(server.file("..").join(name), text.as_str().unwrap()).unwrap();
-        }
-    }
-    // The script writes the rules. PostgreSQL's own program then refuses the argument, and starts nothing.
-    let mut script = Command::new("sh");
-    script.args([format!("{}/pg_ctl", server.host()).as_str(), "start", "--unknown"]);
-    script
-        .env("PGDATA", format!("{}/data", server.host()))
-        .env("POOLER_ROLE", POOLER)
-        .env("PATH", server.path());
-    script.output().unwrap();
+    let general =
+        General { rules: fs::read_to_string(server.file("pg_hba.conf")).unwrap(), needs_tls: false };
+    let rules = general.after(files.body["data"]["pg_hba_own.conf"].as_str().unwrap());
+    fs::write(server.file("../pg_hba.conf"), rules).unwrap();
     let configuration = format!("{}hba_file = '{}/pg_hba.conf'\n", listening(port), server.host());
     let (running, admin) = server.start(&configuration).await.unwrap();
     let instance = Instance { running, server, port, shard };
