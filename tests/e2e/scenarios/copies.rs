@@ -163,7 +163,7 @@ async fn the_log_reaches_kubectl(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// Creates tables with rows of 1 kB, which can be compressed to a half.
-async fn fill(cluster: &Cluster, tables: usize, rows: usize) -> anyhow::Result<()> {
+pub async fn fill(cluster: &Cluster, tables: usize, rows: usize) -> anyhow::Result<()> {
     let pod = primary(cluster).await?;
     let create = format!(
         "do $$ begin create schema ballast; create table ballast.t1 as \

@@ -419,6 +419,7 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(handover::two_voters_are_rolled_out, "A shard has two voters"),
     soak!(readers::a_reader_follows_each_primary, "A shard with a reader fails over"),
     soak!(speed::the_speed_is_measured, "The speed of a small cluster"),
+    soak!(speed::copies_are_timed, "The time of a backup and of a restore"),
     soak!(parameters::reloads_and_rollouts_are_compared, "The time until a value is in effect"),
     scenario!(cell_etcd::a_cell_runs_on_its_own_etcd, "A cell has a managed etcd"),
     scenario!(internal_tls::a_plain_cluster_gets_tls, "A cluster gets TLS between its components"),
