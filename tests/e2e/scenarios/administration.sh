@@ -58,8 +58,8 @@ reset_all() {
     within_30_seconds grep -qs "$(sql 'show synchronous_standby_names' | tr '()' ..)" /data/synchronous.conf
     sql 'alter system reset all' -c "alter system set synchronous_commit = off" -c "alter system set work_mem = '7MB'" \
         -c 'select pg_reload_conf(), pg_sleep(0.3)' >/dev/null
-    says "select current_setting('synchronous_standby_names') <> ''"
-    within_30_seconds says "select count(*) = 4 and count(*) filter (where name = 'synchronous_commit') = 0 from pg_file_settings
+    says "select current_setting('synchronous_standby_names') <> '' and current_setting('restore_command') <> ''"
+    within_30_seconds says "select count(*) = 3 and count(*) filter (where name = 'synchronous_commit') = 0 from pg_file_settings
         where sourcefile like '%auto.conf' and (name ~ '^(archive_|restore_)' or setting = 'off')"
     segment=$(sql 'select pg_walfile_name(pg_switch_wal())')
     within_30_seconds says "select last_archived_wal >= '$segment' from pg_stat_archiver"

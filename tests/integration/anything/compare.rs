@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use multigres_agent::facts;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::v1alpha1::MultigresCluster;
-use multigres_operator::build::{Environment, render};
+use multigres_operator::build::{Environment, render, renewed};
 use serde_json::{Map, Value, json};
 
 use super::objects::{Key, Objects, key, text};
@@ -221,6 +222,8 @@ fn normalized(object: &Value, all: &Objects, namespace: &str) -> Value {
     let metadata = &object["metadata"];
     let mut annotations = metadata["annotations"].as_object().cloned().unwrap_or_default();
     annotations.retain(|name, _| !OF_KUBERNETES.iter().any(|prefix| name.starts_with(prefix)));
+    // A cluster that is created again may see the certificate of the former one first, and then counts a renewal.
+    annotations.remove(renewed::INTERNAL);
     let mut labels = metadata["labels"].as_object().cloned().unwrap_or_default();
     // Newer versions of Kubernetes copy the zone and region of a node to its pods.
     labels
@@ -234,6 +237,12 @@ fn normalized(object: &Value, all: &Objects, namespace: &str) -> Value {
     }
     let mut spec = object["spec"].clone();
     strip(&mut spec);
+    if let Some(Value::Object(of_pods)) = spec.pointer_mut("/template/metadata/annotations") {
+        of_pods.remove(renewed::INTERNAL);
+        if of_pods.is_empty() {
+            spec["template"]["metadata"].as_object_mut().unwrap().remove("annotations");
+        }
+    }
     let normal = json!({
         "labels": labels, "annotations": annotations, "owners": sorted(owners), "finalizers": finalizers,
         "spec": spec, "data": data(object, all), "type": object["type"],
@@ -267,9 +276,17 @@ fn strip(spec: &mut Value) {
 /// only the names of their fields are included.
 fn data(object: &Value, all: &Objects) -> Value {
     if object["kind"] != "Secret" {
-        return object["data"].clone();
+        let mut data = object["data"].clone();
+        if let Some(file) = data.get_mut(facts::FILE) {
+            // An edit may have left other text.
+            *file = serde_json::from_str(&text(file)).unwrap_or_else(|_| file.clone());
+            // It follows from the time at which the shard was created.
+            file.pointer_mut("/founding/until").map(Value::take);
+        }
+        return data;
     }
-    if is_regenerated(&text(&object["metadata"]["name"])) {
+    let name = text(&object["metadata"]["name"]);
+    if is_regenerated(&name) || name.contains("-internal-tls") {
         return object["data"].as_object().into_iter().flatten().map(|(name, _)| name.as_str()).collect();
     }
     let decode = |value: &Value| {
