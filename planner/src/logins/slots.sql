@@ -1,4 +1,4 @@
--- Lets a standby forget its physical slot whenever its pooler changes the primary. See `src/pod/live/slots.sh`. Poolers call
+-- Lets a standby forget its physical slot whenever its pooler changes the primary. See `agent/src/instance/slots.rs`. Poolers call
 -- this function without a schema. Writes nothing if it is there.
 declare
   body constant pg_catalog.text := $body$begin

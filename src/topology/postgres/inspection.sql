@@ -9,7 +9,7 @@ select pg_catalog.json_build_object(
   'is_primary', not pg_catalog.pg_is_in_recovery(),
   'is_paused', case when pg_catalog.pg_is_in_recovery() then pg_catalog.pg_is_wal_replay_paused() else false end,
   'is_open', (select datallowconn from pg_catalog.pg_database where datname = pg_catalog.current_database()),
-  -- `pg_ctl.sh` and `hand_over.sh` keep clients out with these files.
+  -- The agent keeps clients out with these files.
   'awaits_standby', pg_catalog.pg_read_file('../pg_hba.conf', 0, 8, true) is not distinct from '# start ',
   'is_taken_over', (pg_catalog.pg_stat_file('../taken-over', true)).size is not null,
   'configuration', case when pg_catalog.current_setting('config_file') like '%/main.conf'
@@ -48,7 +48,7 @@ select pg_catalog.json_build_object(
   'failover_slots', array(select slot_name from pg_catalog.pg_replication_slots slot where not temporary
     and pg_catalog.to_jsonb(slot) @> '{"failover": true, "invalidation_reason": null}'
     and (pg_catalog.to_jsonb(slot) @> '{"synced": true}' or not pg_catalog.pg_is_in_recovery()) order by 1 limit 100),
-  -- `pg_ctl.sh` writes the file `of-primary`. Slots of `slotFailover` are left out, because `slots.sh` drops them.
+  -- The agent writes the file `of-primary`. Slots of `slotFailover` are left out, because it drops them.
   'left_slots', array(select slot_name from pg_catalog.pg_replication_slots slot where pg_catalog.pg_is_in_recovery() and not active
     and not (pg_catalog.current_setting('synchronized_standby_slots', true) is not distinct from 'multigres_pause'
       and (slot_name ~ '^multigres_' or pg_catalog.to_jsonb(slot) @> '{"failover": true}'))
