@@ -44,7 +44,11 @@ pub fn copy() -> Result<()> {
 /// Writes the file with which the server starts.
 pub fn write_main() -> Result<()> {
     let mut main = moved(&DATA_SETTINGS.text()?, &DATA, &PARAMETERS);
-    main.extend(slots::files().map(|file| format!("include_if_exists = '{}'\n", file.display())));
+    for file in slots::files() {
+        // The server would log a missing file, and the whole query, whenever the operator reads the settings.
+        file.appender()?;
+        main.extend([format!("include_if_exists = '{}'\n", file.display())]);
+    }
     MAIN_SETTINGS.replace(main)
 }
 

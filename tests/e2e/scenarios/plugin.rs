@@ -33,6 +33,9 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
     }
     let logs = run(cluster, &plugin, &["logs", &target, "--component", "postgresql", "--tail", "3"]).await?;
     ensure!(logs.contains("/postgresql "), "PostgreSQL's log is not in {logs}");
+    let logs =
+        run(cluster, &plugin, &["logs", &target, "--component", "postgresql", "--tail", "100"]).await?;
+    ensure!(!logs.contains("skipping missing"), "each reading of the settings fills the log: {logs}");
 
     logs_are_followed(cluster, &plugin, &target).await?;
 
