@@ -40,8 +40,6 @@ use requests::raw;
 
 /// The field manager of everything that the operator applies.
 pub const MANAGER: &str = "multigres-operator";
-/// Field manager of an image that [`Applier::lend_agent`] has set.
-pub const AGENT_MANAGER: &str = "multigres-operator-agent";
 
 /// Time in which a watch is expected to report a new object. Until then, the object is not looked up.
 pub const CACHE_DELAY: Duration = Duration::from_secs(5);

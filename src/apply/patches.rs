@@ -7,7 +7,7 @@ use multigres_crds::labels;
 use multigres_crds::v1alpha1::Retention;
 use serde_json::{Value, json};
 
-use super::{AGENT_MANAGER, Applier, ApplyError, MANAGER, Version, is_gone, patch_params, raw};
+use super::{Applier, ApplyError, MANAGER, Version, is_gone, patch_params, raw};
 use crate::build::{Manifest, agent};
 use crate::observe::{ObjectKey, Observed};
 
@@ -112,7 +112,7 @@ impl Applier {
 
     /// Lets a pod copy the agent from another image than its workload has.
     pub async fn lend_agent(&self, key: &ObjectKey, image: &str) -> Result<(), ApplyError> {
-        let params = PatchParams { field_manager: Some(AGENT_MANAGER.to_owned()), ..PatchParams::default() };
+        let params = PatchParams { field_manager: Some(agent::LENDER.to_owned()), ..PatchParams::default() };
         let patch = json!({ "spec": { "initContainers": [{ "name": agent::INSTALL, "image": image }] } });
         let api = self.api(&ApiResource::erase::<Pod>(&()), &key.namespace);
         self.call(key, api.patch(&key.name, &params, &Patch::Strategic(patch))).await.map(drop)

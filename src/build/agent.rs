@@ -14,6 +14,8 @@ use super::volume;
 pub const INSTALL: &str = "install-agent";
 /// Annotation of a pod with the image of that container. Unlike the image itself, no platform rewrites it.
 pub const IMAGE: &str = "multigres.com/agent-image";
+/// Field manager that gives the container of one pod another image than its workload has.
+pub const LENDER: &str = "multigres-operator-agent";
 const VOLUME: &str = "agent";
 
 /// A command line of the agent.

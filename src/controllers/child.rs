@@ -5,6 +5,7 @@ pub mod certificate_in_use;
 pub mod certificates;
 pub mod closed;
 pub mod finalizer;
+mod lost_image;
 pub mod lost_volumes;
 pub mod nodes;
 pub mod objects;

@@ -8,7 +8,6 @@ use serde_json::Value;
 
 use super::autoscalers::Autoscalers;
 use super::placement::PodPlacement;
-use crate::apply::AGENT_MANAGER;
 use crate::build::{CHECK_INITDB, ROOT_FLAG, agent, internal_tls, renewed};
 
 /// The containers that serve: the first one runs PostgreSQL, and clients and standbys connect through the second.
@@ -101,7 +100,7 @@ impl Instance {
             both(&pod["spec"], ["containers", "initContainers"]).filter_map(image).collect();
         let mut managers = pod["metadata"]["managedFields"].as_array().into_iter().flatten();
         // The operator has given it the same agent from another image.
-        if managers.any(|entry| entry["manager"] == AGENT_MANAGER) {
+        if managers.any(|entry| entry["manager"] == agent::LENDER) {
             images.remove(agent::INSTALL);
         }
         let readiness = readiness(pod);

@@ -1,62 +1,21 @@
 //! Chooses the image from which the pods of a workload copy the agent.
 //!
 //! Each operator has another image, but most have the same agent. So a workload keeps its image, and no pod restarts. It gets
-//! that of the operator with another version of the agent, and with a restart that the user asks for. A pod that cannot pull
-//! the image of its workload gets that of the operator by itself.
+//! that of the operator with another version of the agent, and with a restart that the user asks for.
 
-use kube::ResourceExt;
 use multigres_agent::VERSION;
 use multigres_crds::kind::StoredObject;
-use multigres_crds::labels;
 use multigres_crds::v1alpha1::StringMap;
 
-use super::{Child, Context, pods};
-use crate::build::{Environment, agent, restart_time};
-use crate::observe::{NO_IMAGE, ObjectKey, Observed};
-use crate::status::Trouble;
+use super::{Child, Context};
+use crate::build::{Environment, restart_time};
+use crate::observe::{ObjectKey, Observed};
 
 /// The settings with which the objects of a child are built.
 pub fn environment<K: Child>(child: &K, cx: &Context) -> Environment {
     let (workloads, restart) = (cx.objects.controlled_by(child.uid_str()), restart_time(child.pods()));
     let kept_agent_images = kept(&workloads, &child.instances(cx), restart.as_deref());
     Environment { kept_agent_images, ..cx.environment.clone() }
-}
-
-/// Gives the operator's image to those pods of a workload that cannot pull an earlier one. `selector` has their labels.
-pub async fn replace_lost_image<K: Child>(
-    child: &K,
-    cx: &Context,
-    (key, workload): (&ObjectKey, &Observed),
-    selector: &StringMap,
-) -> Result<(), Trouble> {
-    let present = &cx.environment.agent_image;
-    let is_kept = workload.agent.as_ref().is_some_and(|it| it.version == VERSION && it.image != *present);
-    let lacks_it =
-        |(_, pod): &(ObjectKey, Observed)| pod.instance.as_ref().is_some_and(|it| it.lacks_agent_image);
-    // Only the pods of instances are watched.
-    if !is_kept || child.paused() || (key.kind == "StatefulSet" && !child.instances(cx).iter().any(lacks_it))
-    {
-        return Ok(());
-    }
-    for pod in pods::list(cx, &key.namespace, selector.clone()).await.unwrap_or_default() {
-        let installer = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
-        let has_present =
-            installer.filter(|it| it.name == agent::INSTALL).any(|it| it.image.as_ref() == Some(present));
-        let statuses = pod.status.iter().flat_map(|status| status.init_container_statuses.iter().flatten());
-        let mut reasons = statuses
-            .filter(|it| it.name == agent::INSTALL)
-            .filter_map(|it| it.state.as_ref()?.waiting.as_ref()?.reason.as_deref());
-        // A pod of a former template may have another agent.
-        let has_same_agent = pod.labels().get(labels::AGENT) == Some(&VERSION.to_string());
-        if has_same_agent && !has_present && reasons.any(|it| NO_IMAGE.contains(&it)) {
-            tracing::info!(
-                pod = pod.name_any(),
-                "giving the operator's image to a pod that cannot pull an earlier one"
-            );
-            cx.applier.lend_agent(&ObjectKey::new("Pod", &key.namespace, &pod.name_any()), present).await?;
-        }
-    }
-    Ok(())
 }
 
 fn kept(
@@ -82,10 +41,11 @@ fn kept(
 
 #[cfg(test)]
 mod tests {
+    use multigres_crds::labels;
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::build::RESTARTED_AT;
+    use crate::build::{RESTARTED_AT, agent};
 
     #[test]
     fn a_workload_keeps_its_image_while_that_has_the_same_agent() {

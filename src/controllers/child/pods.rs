@@ -15,7 +15,7 @@ use multigres_crds::v1alpha1::{READY, StringMap, condition};
 use multigres_planner::{Moment, Reason};
 use serde::de::DeserializeOwned;
 
-use super::{Child, Context, Report, agent};
+use super::{Child, Context, Report};
 use crate::api_error;
 use crate::build::{Manifest, job};
 use crate::cluster_domain;
@@ -40,11 +40,13 @@ pub fn node_of(pod: &Pod) -> Option<&String> {
 }
 
 /// A workload or a Job that waits for pods.
-struct Waiting {
-    key: ObjectKey,
-    seen: Observed,
+pub struct Waiting {
+    /// Its name.
+    pub key: ObjectKey,
+    /// Its state.
+    pub seen: Observed,
     /// Labels of its pods.
-    labels: StringMap,
+    pub labels: StringMap,
 }
 
 /// The last reading of a child's obstacles.
@@ -61,14 +63,11 @@ pub struct Reading {
     pause: Duration,
 }
 
-/// Adds the first obstacle of the child's pods to its report. A lost image of the agent is replaced.
+/// Adds the first obstacle of the child's pods to its report.
 pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifest], report: &mut Report) {
     let (uid, memory) = (child.uid_str(), &cx.memory.obstacles);
     let workloads = built.iter().filter_map(|manifest| waiting_workload(cx, manifest));
     let waiting: Vec<Waiting> = workloads.chain(waiting_restore(cx, uid)).collect();
-    for Waiting { key, seen, labels } in &waiting {
-        report.troubles.extend(agent::replace_lost_image(child, cx, (key, seen), labels).await.err());
-    }
     let not_ready = condition(child.conditions(), READY).filter(|ready| ready.status == "False");
     let since = not_ready.map(|ready| ready.last_transition_time.0);
     let is_explained = report.troubles.iter().any(|trouble| trouble.reason == Reason::VolumeLost);
@@ -108,7 +107,8 @@ fn has_lasted(cx: &Context, since: Timestamp) -> bool {
     now > since && now.duration_since(since).unsigned_abs() >= USUAL_WAIT
 }
 
-fn waiting_workload(cx: &Context, manifest: &Manifest) -> Option<Waiting> {
+/// The workload of a manifest, if it waits for pods.
+pub fn waiting_workload(cx: &Context, manifest: &Manifest) -> Option<Waiting> {
     let key = manifest.replicas().map(|_| manifest.key())?;
     let seen = cx.objects.get(&key)?;
     // During its rollout, a Deployment keeps enough old pods ready.

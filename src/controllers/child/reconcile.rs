@@ -14,7 +14,9 @@ use super::objects::{Application, apply_keeping, prune_objects};
 use super::roots::{self, Standing};
 use super::volumes::retention::Holder;
 use super::wanted::Wanted;
-use super::{Child, Context, ContextWith, Report, StatusParts, agent, pods, startup_secrets, upgrade};
+use super::{
+    Child, Context, ContextWith, Report, StatusParts, agent, lost_image, pods, startup_secrets, upgrade,
+};
 use crate::build::Manifest;
 use crate::controllers::runtime::context::Error;
 use crate::controllers::runtime::controller::Controlled;
@@ -121,6 +123,7 @@ async fn reconcile<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<O
     let is_seen = |trouble: &&Trouble| report.troubles.iter().any(|seen| seen.reason == trouble.reason);
     report.troubles =
         troubles.iter().filter(|trouble| !is_seen(trouble)).chain(&report.troubles).cloned().collect();
+    report.troubles.extend(lost_image::replace(child, cx, &built).await.err());
     pods::report_obstacle(child, cx, &built, &mut report).await;
     let poll = report.next_poll;
     let status_delay = write_status(child, cx, &survey, findings, report, certificate).await?;
