@@ -111,7 +111,7 @@ impl Applier {
     }
 
     /// Lets a pod copy the agent from another image than its workload has.
-    pub async fn lend_agent(&self, key: &ObjectKey, image: &str) -> Result<(), ApplyError> {
+    pub async fn set_agent_image(&self, key: &ObjectKey, image: &str) -> Result<(), ApplyError> {
         let params = PatchParams { field_manager: Some(agent::LENDER.to_owned()), ..PatchParams::default() };
         let patch = json!({ "spec": { "initContainers": [{ "name": agent::INSTALL, "image": image }] } });
         let api = self.api(&ApiResource::erase::<Pod>(&()), &key.namespace);

@@ -194,6 +194,13 @@ pub fn shares_a_node(pod: &Pod) -> bool {
     selectors.any(|selector| selector.contains_key(labels::SHARD))
 }
 
+/// The containers of a pod whose image cannot be pulled.
+pub fn without_image(pod: &Pod) -> impl Iterator<Item = &str> {
+    let lacks_it =
+        |state: &ContainerStateWaiting| state.reason.as_deref().is_some_and(|it| NO_IMAGE.contains(&it));
+    waiting(pod).filter(move |(_, state)| lacks_it(state)).map(|(name, _)| name)
+}
+
 fn waiting(pod: &Pod) -> impl Iterator<Item = (&str, &ContainerStateWaiting)> {
     let lists =
         pod.status.iter().flat_map(|status| [&status.init_container_statuses, &status.container_statuses]);

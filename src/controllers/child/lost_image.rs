@@ -8,21 +8,20 @@ use multigres_crds::labels;
 
 use super::pods::{self, Waiting};
 use super::{Child, Context};
-use crate::build::{Manifest, agent};
-use crate::observe::{NO_IMAGE, ObjectKey, Observed};
+use crate::build::agent;
+use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
+use crate::status::obstacle::without_image;
 
 /// Replaces the image in all such pods of a child's workloads.
-pub async fn replace<K: Child>(child: &K, cx: &Context, built: &[Manifest]) -> Result<(), Trouble> {
-    for manifest in built {
-        if let Some(waiting) = pods::waiting_workload(cx, manifest) {
-            in_workload(child, cx, waiting).await?;
-        }
+pub async fn replace<K: Child>(child: &K, cx: &Context, workloads: &[Waiting]) -> Result<(), Trouble> {
+    for waiting in workloads {
+        in_workload(child, cx, waiting).await?;
     }
     Ok(())
 }
 
-async fn in_workload<K: Child>(child: &K, cx: &Context, waiting: Waiting) -> Result<(), Trouble> {
+async fn in_workload<K: Child>(child: &K, cx: &Context, waiting: &Waiting) -> Result<(), Trouble> {
     let Waiting { key, seen: workload, labels: selector } = waiting;
     let present = &cx.environment.agent_image;
     let is_kept = workload.agent.as_ref().is_some_and(|it| it.version == VERSION && it.image != *present);
@@ -33,22 +32,20 @@ async fn in_workload<K: Child>(child: &K, cx: &Context, waiting: Waiting) -> Res
     {
         return Ok(());
     }
-    for pod in pods::list(cx, &key.namespace, selector).await.unwrap_or_default() {
+    for pod in pods::list(cx, &key.namespace, selector.clone()).await.unwrap_or_default() {
         let installer = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
         let has_present =
             installer.filter(|it| it.name == agent::INSTALL).any(|it| it.image.as_ref() == Some(present));
-        let statuses = pod.status.iter().flat_map(|status| status.init_container_statuses.iter().flatten());
-        let mut reasons = statuses
-            .filter(|it| it.name == agent::INSTALL)
-            .filter_map(|it| it.state.as_ref()?.waiting.as_ref()?.reason.as_deref());
         // A pod of a former template may have another agent.
         let has_same_agent = pod.labels().get(labels::AGENT) == Some(&VERSION.to_string());
-        if has_same_agent && !has_present && reasons.any(|it| NO_IMAGE.contains(&it)) {
+        if has_same_agent && !has_present && without_image(&pod).any(|it| it == agent::INSTALL) {
             tracing::info!(
                 pod = pod.name_any(),
                 "giving the operator's image to a pod that cannot pull an earlier one"
             );
-            cx.applier.lend_agent(&ObjectKey::new("Pod", &key.namespace, &pod.name_any()), present).await?;
+            cx.applier
+                .set_agent_image(&ObjectKey::new("Pod", &key.namespace, &pod.name_any()), present)
+                .await?;
         }
     }
     Ok(())

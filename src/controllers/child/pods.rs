@@ -64,10 +64,14 @@ pub struct Reading {
 }
 
 /// Adds the first obstacle of the child's pods to its report.
-pub async fn report_obstacle<K: Child>(child: &K, cx: &Context, built: &[Manifest], report: &mut Report) {
+pub async fn report_obstacle<K: Child>(
+    child: &K,
+    cx: &Context,
+    mut waiting: Vec<Waiting>,
+    report: &mut Report,
+) {
     let (uid, memory) = (child.uid_str(), &cx.memory.obstacles);
-    let workloads = built.iter().filter_map(|manifest| waiting_workload(cx, manifest));
-    let waiting: Vec<Waiting> = workloads.chain(waiting_restore(cx, uid)).collect();
+    waiting.extend(waiting_restore(cx, uid));
     let not_ready = condition(child.conditions(), READY).filter(|ready| ready.status == "False");
     let since = not_ready.map(|ready| ready.last_transition_time.0);
     let is_explained = report.troubles.iter().any(|trouble| trouble.reason == Reason::VolumeLost);

@@ -123,8 +123,9 @@ async fn reconcile<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<O
     let is_seen = |trouble: &&Trouble| report.troubles.iter().any(|seen| seen.reason == trouble.reason);
     report.troubles =
         troubles.iter().filter(|trouble| !is_seen(trouble)).chain(&report.troubles).cloned().collect();
-    report.troubles.extend(lost_image::replace(child, cx, &built).await.err());
-    pods::report_obstacle(child, cx, &built, &mut report).await;
+    let waiting: Vec<_> = built.iter().filter_map(|manifest| pods::waiting_workload(cx, manifest)).collect();
+    report.troubles.extend(lost_image::replace(child, cx, &waiting).await.err());
+    pods::report_obstacle(child, cx, waiting, &mut report).await;
     let poll = report.next_poll;
     let status_delay = write_status(child, cx, &survey, findings, report, certificate).await?;
     let next_poll = [poll, status_delay, cache_poll(&uncached)].into_iter().flatten().min();

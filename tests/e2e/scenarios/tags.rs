@@ -1,7 +1,6 @@
 //! The operator gets another tag with the same agent, and the former tag is deleted.
 
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
@@ -12,15 +11,13 @@ use testbed::Node;
 use tokio::time::sleep;
 
 use super::replicas::are_replaced;
-use super::upgrade::{output, pods};
+use super::upgrade::{QUIET, output, pods};
 use crate::bench::{Bench, OPERATOR, OPERATOR_IMAGE, two_cells};
 use crate::cluster::{Cluster, Seen, is_ready};
 use crate::report::Report;
 
 /// A tag that only the node has, so it cannot be pulled again.
 const FORMER_IMAGE: &str = "localhost/multigres/multigres-operator:former";
-/// Time in which the operator would have started to replace pods.
-const QUIET: Duration = Duration::from_secs(15);
 
 /// No pod restarts for a new tag. Later pods start although the former image is gone, and still no other pod restarts.
 pub async fn a_new_tag_restarts_nothing(bench: &mut Bench) -> anyhow::Result<()> {

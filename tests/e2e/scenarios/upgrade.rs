@@ -38,7 +38,7 @@ const NEW_IMAGE: &str = "localhost/multigres/multigres-operator:new";
 /// A location of backups for the reviewed cluster, which the first release demands beside the schedules of later ones.
 const BACKUP: &str = "  backup: {s3: {bucket: backups, region: eu-central-1}}\n";
 /// Time in which the operator would have started to replace pods.
-const QUIET: Duration = Duration::from_secs(15);
+pub const QUIET: Duration = Duration::from_secs(15);
 
 /// Path of the earlier build, which `make upgrade` sets.
 pub fn earlier_build() -> Option<PathBuf> {

@@ -115,6 +115,22 @@ pub fn compare(
     comparison
 }
 
+/// The objects without the mark of a renewed internal certificate. A cluster that is created again may see the
+/// certificate of the former one first, and then counts a renewal.
+pub fn without_renewal(objects: &Objects) -> Objects {
+    let mut objects = objects.clone();
+    for object in objects.values_mut() {
+        for metadata in ["/metadata", "/spec/template/metadata"] {
+            let Some(Value::Object(metadata)) = object.pointer_mut(metadata) else { continue };
+            let Some(Value::Object(annotations)) = metadata.get_mut("annotations") else { continue };
+            if annotations.remove(renewed::INTERNAL).is_some() && annotations.is_empty() {
+                metadata.remove("annotations");
+            }
+        }
+    }
+    objects
+}
+
 /// True for objects that are compared. Pods of Deployments are not, because they have random names.
 fn is_compared(object: &Value) -> bool {
     object["kind"] != "Pod" || owners(object).any(|owner| owner["kind"] == "StatefulSet")
@@ -222,8 +238,6 @@ fn normalized(object: &Value, all: &Objects, namespace: &str) -> Value {
     let metadata = &object["metadata"];
     let mut annotations = metadata["annotations"].as_object().cloned().unwrap_or_default();
     annotations.retain(|name, _| !OF_KUBERNETES.iter().any(|prefix| name.starts_with(prefix)));
-    // A cluster that is created again may see the certificate of the former one first, and then counts a renewal.
-    annotations.remove(renewed::INTERNAL);
     let mut labels = metadata["labels"].as_object().cloned().unwrap_or_default();
     // Newer versions of Kubernetes copy the zone and region of a node to its pods.
     labels
@@ -237,12 +251,6 @@ fn normalized(object: &Value, all: &Objects, namespace: &str) -> Value {
     }
     let mut spec = object["spec"].clone();
     strip(&mut spec);
-    if let Some(Value::Object(of_pods)) = spec.pointer_mut("/template/metadata/annotations") {
-        of_pods.remove(renewed::INTERNAL);
-        if of_pods.is_empty() {
-            spec["template"]["metadata"].as_object_mut().unwrap().remove("annotations");
-        }
-    }
     let normal = json!({
         "labels": labels, "annotations": annotations, "owners": sorted(owners), "finalizers": finalizers,
         "spec": spec, "data": data(object, all), "type": object["type"],

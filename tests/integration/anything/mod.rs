@@ -31,7 +31,7 @@ use testbed::Options;
 use testbed::audit::{AuditEntry, Marker};
 use tokio::time::sleep;
 
-use self::compare::{Comparison, compare, is_regenerated, names};
+use self::compare::{Comparison, compare, is_regenerated, names, without_renewal};
 use self::drift::set_running;
 use self::faults::Operator;
 use self::namespaces::delete_all;
@@ -265,6 +265,7 @@ fn compare_world(world: &World, expected: &[Key], objects: &BTreeMap<String, Obj
         objects.get(&world.namespace).unwrap_or(&none),
         objects.get(&fresh_namespace(world)).unwrap_or(&none),
     );
+    let there = if world.was_deleted { &without_renewal(there) } else { there };
     let mut comparison =
         compare((&world.namespace, there), (&fresh_namespace(world), afresh), &world.explained);
     // Two empty namespaces would be equal too.

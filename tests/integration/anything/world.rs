@@ -53,6 +53,8 @@ pub struct World {
     pub explained: BTreeSet<Key>,
     /// True if a stored spec has allowed the deletion of data.
     pub allows_deletion_of_data: bool,
+    /// True once the cluster was deleted.
+    pub was_deleted: bool,
     /// Databases for which a stored spec has named a password Secret of the user.
     own_passwords: BTreeSet<String>,
     /// True once a Secret was edited or deleted.
@@ -69,6 +71,7 @@ impl World {
             rng: ChaCha12Rng::seed_from_u64(seed),
             explained: BTreeSet::new(),
             allows_deletion_of_data: false,
+            was_deleted: false,
             own_passwords: BTreeSet::new(),
             edited_a_secret: false,
             log: Vec::new(),
@@ -111,6 +114,7 @@ impl World {
                 let (code, _) = requests.delete(&self.path(), "Background").await;
                 self.log.push(format!("delete: {code}"));
                 counts.count("cluster", "Delete", code);
+                self.was_deleted |= code < 300;
             }
             _ => self.edit(requests, counts).await,
         }

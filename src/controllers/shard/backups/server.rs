@@ -23,7 +23,8 @@ use crate::apply::{Drift, MANAGER};
 use crate::build::{Manifest, backup_server};
 use crate::controllers::child::{Pass, pods, upgrade};
 use crate::controllers::shard::Context;
-use crate::observe::{FailedCheck, NO_IMAGE, ObjectKey, Observed};
+use crate::observe::{FailedCheck, ObjectKey, Observed};
+use crate::status::obstacle::without_image;
 
 /// Time after which a pod that cannot pull an image counts as lacking it. It also limits how often two are tried in turn.
 const PULLS_WITHIN: Duration = Duration::from_secs(30);
@@ -209,9 +210,10 @@ async fn health(shard: &MultiShard, cx: &Context, seen: &Observed) -> Health {
     let lacks_image = |pod: &Pod| {
         let is_late =
             pod.creation_timestamp().is_some_and(|created| created.0 + PULLS_WITHIN <= cx.clock.now().0);
-        let containers = pod.status.iter().flat_map(|status| status.container_statuses.iter().flatten());
-        let mut reasons = containers.filter_map(|it| it.state.as_ref()?.waiting.as_ref()?.reason.as_deref());
-        is_late && pod.metadata.deletion_timestamp.is_none() && reasons.any(|it| NO_IMAGE.contains(&it))
+        is_late
+            && pod.metadata.deletion_timestamp.is_none()
+            && without_image(pod)
+                .any(|it| pod.spec.iter().flat_map(|spec| &spec.containers).any(|own| own.name == it))
     };
     // The pod of a former template says nothing about the images of this one.
     if !seen.workload.is_outdated() && pods(shard, cx).await.iter().flatten().any(lacks_image) {
