@@ -144,7 +144,9 @@ pub fn is_instance(object: &Value) -> bool {
 /// True for the name of a Secret with certificates, or with the password of the exporter. If it is missing, the operator
 /// generates other content, and no data is lost.
 pub fn is_regenerated(secret: &str) -> bool {
-    ["-pgbackrest", "-server-tls", "-monitor"].iter().any(|ending| secret.ends_with(ending))
+    ["-pgbackrest", "-server-tls", "-internal-tls", "-internal-tls-authority", "-monitor"]
+        .iter()
+        .any(|ending| secret.ends_with(ending))
 }
 
 fn is_data(key: &Key) -> bool {
@@ -294,7 +296,7 @@ fn data(object: &Value, all: &Objects) -> Value {
         return data;
     }
     let name = text(&object["metadata"]["name"]);
-    if is_regenerated(&name) || name.contains("-internal-tls") {
+    if is_regenerated(&name) {
         return object["data"].as_object().into_iter().flatten().map(|(name, _)| name.as_str()).collect();
     }
     let decode = |value: &Value| {
