@@ -42,6 +42,8 @@ pub enum EventReason {
     HandoverFailed,
     /// Another instance became the primary.
     PrimaryChanged,
+    /// PostgreSQL has ended without being stopped, or has not started. The message has its reason.
+    PostgresFailed,
     /// An instance did not follow the primary, and was rewound with `pg_rewind`, or only restarted if that discarded nothing.
     InstanceRewound,
     /// A rewind discarded WAL that the primary does not have. The message says where it is kept.
@@ -122,6 +124,8 @@ pub enum EventReason {
     ArchiveFailing,
     /// WAL or a backup is missing in the repository, so a backup is taken.
     ArchiveGap,
+    /// A file in the repository no longer has its checksum, or cannot be read.
+    RepositoryDamaged,
     /// The backup volume was lost with its node, so a new repository begins on a new PersistentVolumeClaim (PVC). The
     /// former PVC is kept.
     BackupVolumeReplaced,

@@ -25,7 +25,7 @@ mod tenant;
 #[cfg(test)]
 pub(crate) mod testing;
 
-pub use access::{Access, Client};
+pub use access::{Access, Client, Silence};
 pub use client::{Mode, Topology};
 pub use consensus::election::ElectionOrder;
 pub use consensus::handover::{DirectClients, HandoverOrder};
@@ -41,6 +41,7 @@ pub use multigres_planner::backup::{Expiry, StoredBackup};
 pub use multigres_planner::etcd::{EtcdMember, MemberChange};
 pub use multigres_planner::roles::{HiddenFault, PoolerId, PoolerState, Role, Roles};
 pub use owner::Owner;
+pub use poolers::is_unreachable;
 pub use postgres::Sql;
 pub use postgres::administration::{Finding, Inspection, SYNCHRONIZE_SUBSCRIPTIONS};
 pub use postgres::backups::{Archiver, BackupOrder, Backups, Coverage, Recheck, Run, SurveyOrder};

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::facts::Claim;
+use crate::facts::{Claim, Order};
 use crate::info::Info;
 use crate::reports::{Progress, Space};
 use crate::wal::{History, WalFile, WalFiles};
@@ -34,6 +34,17 @@ pub enum Call {
     Reload(Configuration),
     /// Makes a single instance an ordinary member of its cohort, in this term.
     Join(i64),
+    /// Answers with the [`Collations`] of all databases.
+    Collations,
+}
+
+/// The collations that the databases of an instance use.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Collations {
+    /// Their versions in its image.
+    pub order: Order,
+    /// The databases whose indexes were built with others.
+    pub outdated: Vec<String>,
 }
 
 /// The parameters and the rules for logins of a shard.
@@ -76,7 +87,12 @@ pub enum Work {
     LastCommit(Vec<WalFile>),
     /// Runs `pgbackrest expire` with these options.
     Expire(Vec<String>),
+    /// Reads the next share of the repository again. Its result is a [`Reread`].
+    Reread,
 }
+
+/// For each file that was read again, true if it is sound. A file of a backup is named `LABEL/PATH`.
+pub type Reread = BTreeMap<String, bool>;
 
 /// The part of a large repository that a survey lists again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

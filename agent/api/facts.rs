@@ -46,7 +46,22 @@ pub struct Facts {
     pub claim: Option<Claim>,
     /// None unless the shard is new.
     pub founding: Option<Founding>,
+    /// The addresses of the topology. A primary that reaches none of them may be cut off.
+    pub topology: Vec<String>,
+    /// The pod of the primary and its term, while another instance does not answer the operator.
+    pub leader: Option<(String, i64)>,
+    /// The order of text that the indexes need.
+    pub order: Order,
+    /// True if an image with another order may start, and rebuild the indexes.
+    pub accepts_other_order: bool,
 }
+
+/// The version of each collation in use: that of [`LIBC`], and that of each locale of ICU.
+pub type Order = BTreeMap<String, String>;
+/// The name of all collations of the C library, which have one version.
+pub const LIBC: &str = "libc";
+/// The beginning of the name of an ICU locale.
+pub const ICU: &str = "icu:";
 
 /// The first instance of a shard that has or had no other.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

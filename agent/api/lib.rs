@@ -24,6 +24,8 @@ pub const POOLER: &str = "multigres_pooler";
 pub const IS_NEW_COPY: &str = include_str!("is_new_copy.sql");
 /// The exit code if another attempt would fail in the same way. pgBackRest uses it for a backup that does not exist.
 pub const REFUSED: i32 = 75;
+/// The exit code of an instance whose image sorts text in another order than its indexes need.
+pub const OTHER_ORDER: i32 = 76;
 
 /// The name under which a pod has this version of the program.
 pub fn versioned_name() -> String {

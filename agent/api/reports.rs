@@ -75,6 +75,33 @@ impl fmt::Display for Space {
     }
 }
 
+/// The end of a server that nobody has stopped.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct End {
+    /// Its time, in seconds since 1970.
+    pub at: i64,
+    /// Its cause.
+    pub cause: Cause,
+}
+
+/// The reason why a server has ended, or has not started.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum Cause {
+    /// The kernel has killed one of its processes, because the container lacked memory.
+    Memory,
+    /// PostgreSQL has said why.
+    Message {
+        /// Its words.
+        text: String,
+        /// Its advice.
+        hint: Option<String>,
+        /// True if a new pod would meet the same cause.
+        lasts: bool,
+    },
+    /// Its log has no reason.
+    Unknown,
+}
+
 /// A line in the log of PostgreSQL's container. The lines of PostgreSQL begin with another word, so no client can write one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Report {
@@ -86,6 +113,8 @@ pub enum Report {
     Unrewindable(String),
     /// The data volume at a start. If it is full, no server runs that the operator could ask.
     Space(Space),
+    /// The server before this start has failed.
+    Failed(End),
 }
 
 impl Report {
@@ -99,6 +128,7 @@ impl Report {
         Some(match word {
             "ended" => Self::Ended(rest.parse().ok()?),
             "unrewindable" => Self::Unrewindable(rest.to_owned()),
+            "failed" => Self::Failed(serde_json::from_str(rest).ok()?),
             "space" => Self::Space(Space::parse(rest)?),
             _ => {
                 let [began, advanced, bytes, total] = numbers(rest)?;
@@ -117,6 +147,7 @@ impl fmt::Display for Report {
             Self::Ended(began) => write!(f, "multigres: ended {began}"),
             Self::Unrewindable(why) => write!(f, "multigres: unrewindable {why}"),
             Self::Space(space) => write!(f, "multigres: space {space}"),
+            Self::Failed(end) => write!(f, "multigres: failed {}", serde_json::json!(end)),
         }
     }
 }
@@ -164,6 +195,7 @@ mod tests {
             "multigres: ended 7",
             "multigres: unrewindable it lacks WAL",
             "multigres: space 4096 100 30 20",
+            r#"multigres: failed {"at":7,"cause":"Memory"}"#,
         ];
         for line in lines {
             assert_eq!(Report::parse(line).unwrap().to_string(), line);

@@ -100,6 +100,17 @@ impl WalFiles {
     pub fn contains(&self, file: WalFile) -> bool {
         self.0.range(..=file).next_back().is_some_and(|(_, last)| file <= *last)
     }
+
+    /// Takes a segment out of the set.
+    pub fn remove(&mut self, file: WalFile) {
+        let run = self.0.range(..=file).next_back().map(|(first, last)| (*first, *last));
+        let Some((first, last)) = run.filter(|(_, last)| file <= *last) else { return };
+        self.0.remove(&first);
+        self.0.extend(
+            (first < file).then(|| (first, WalFile { segment: file.segment.map(|it| it - 1), ..file })),
+        );
+        self.0.extend((file < last).then_some((file.after(1), last)));
+    }
 }
 
 /// Joins runs that are consecutive.

@@ -71,7 +71,8 @@ fn command(arguments: &[&str]) -> Result<i32> {
         ["restore-wal", processes, name, path] => wal::restore::run(processes.parse()?, name, path),
         ["call"] => tasks::call(),
         // The agent runs these beside itself.
-        ["await-standby", token] => Ok(instance::access::await_standby(token)),
+        ["await-standby", token] => Ok(instance::access::await_standby(token, false)),
+        ["shut-out", token] => Ok(instance::access::await_standby(token, true)),
         ["follow", step, caller] => instance::steps::report(step.parse()?, caller.parse()?),
         ["follow-takeover", owner] => repository::hand_over::follow(owner).map(|()| 0),
         ["prefetch", name, path] => wal::prefetch::download(name, path),

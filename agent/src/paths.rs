@@ -63,6 +63,7 @@ paths! {
     HAS_POOLER_ROLE = "/data/pg_data/has_pooler_role";
     /// The digest of the `restoreFrom` that has made the data.
     MADE_BY = "/data/pg_data/restore_request";
+    TABLESPACES = "/data/pg_data/pg_tblspc";
 }
 
 // The agent's markers beside the data.
@@ -81,6 +82,12 @@ paths! {
     COPIED = "/data/copied";
     /// Clients stay out, because another cluster takes the bucket over. The file names the segment with their last commit.
     TAKEN_OVER = "/data/taken-over";
+    /// Clients stay out, because the image sorts text in another order than the indexes.
+    OTHER_ORDER = "/data/other-order";
+    /// The version of the C library in the last pod.
+    LAST_LIBC = "/data/libc";
+    /// The primary rebuilds its indexes. The file has the error of the last attempt. The operator reads it too.
+    REBUILDING = "/data/rebuilding";
     /// The data is partly rewound, and must not start.
     PARTLY_REWOUND = "/data/pg_data.rewind";
     /// No rewind has worked, so a backup may replace the data.
@@ -126,6 +133,10 @@ paths! {
     LAST_START = "/run/settings/last-start";
     /// pgctld has stopped the server since its last start.
     STOPPED = "/run/settings/stopped";
+    /// The size of the log and the kills for memory when the last server started.
+    AT_START = "/run/settings/at-start";
+    /// The last end of a server that nobody has stopped. The operator reads it too.
+    LAST_END = "/run/settings/last-end";
     /// The uptime at which the server last accepted a connection of the watchdog.
     ACCEPTED = "/run/settings/accepted";
     /// The server writes its log into this pipe.

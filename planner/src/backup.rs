@@ -1,6 +1,7 @@
 //! Decisions about the backups of a repository and of a schedule: which runs are due, which times can be restored,
 //! and which backups and records are obsolete. [`crate::shard`] decides when a backup starts.
 
+pub mod damage;
 mod due;
 pub mod limit;
 pub mod part;

@@ -94,7 +94,7 @@ pub enum Reason {
     /// Another program, probably an admission webhook, changes the images of pods. Exclude these pods from it, or
     /// write its images into the spec.
     ImageRewritten,
-    /// The PostgreSQL image, or the image with pgctld, lacks something that the message names.
+    /// The PostgreSQL image, or the image with pgctld, lacks something that the message names, or sorts text in another order.
     ImageUnsuitable,
     /// A new database cannot read or write its bucket, or another database uses its prefix.
     BucketUnusable,
@@ -124,9 +124,15 @@ pub enum Reason {
     CertificateExpiring,
     /// A pooler does not run Multigres v0.1, so its role is unknown. Return to an image of v0.1.
     VersionMismatch,
-    /// The PostgreSQL image has another collation version than the database, so indexes on text may miss rows. Rebuild
-    /// them as the message says.
+    /// The PostgreSQL image sorts text in another order than the indexes, so queries may miss rows until these are rebuilt.
     CollationChanged,
+    /// A pod that Kubernetes lists as running does not answer. The message names its node, the other silent pods there, and
+    /// what they stop.
+    NoAnswer,
+    /// PostgreSQL has ended or does not start. The message has its own reason, if it gave one.
+    PostgresFailed,
+    /// The kernel has killed PostgreSQL, because its container lacked memory. Raise the limit, or lower `work_mem`.
+    OutOfMemory,
     /// A Secret has a SCRAM verifier or an MD5 hash in place of a password. The operator hashes it again, so clients would
     /// have to send the hash. Write the password itself into the Secret.
     PasswordIsHash,
@@ -159,6 +165,8 @@ pub enum Reason {
     CheckingRepository,
     /// WAL or a backup is missing in the repository. The operator takes a backup at once.
     ArchiveGap,
+    /// A file in the repository no longer has its checksum, so some times cannot be restored. The operator takes a backup at once.
+    RepositoryDamaged,
     /// The repository is lost or was emptied. Bring it back, or start a new one with `kubectl multigres backup
     /// --new-repository`.
     RepositoryMissing,

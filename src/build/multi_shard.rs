@@ -49,6 +49,8 @@ pub struct ShardFacts {
     pub reached: BTreeMap<String, Position>,
     /// The name of the cluster in the marks of a bucket.
     pub owner: Option<String>,
+    /// The pod of the primary and its term, while another instance does not answer.
+    pub leader: Option<(String, i64)>,
 }
 
 /// All objects of a shard except its Jobs, in the order in which they must be applied.

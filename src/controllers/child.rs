@@ -24,6 +24,7 @@ pub mod window;
 
 mod reconcile;
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::future::ready;
 use std::sync::Arc;
@@ -46,7 +47,7 @@ use crate::build::{Build, Environment, Manifest};
 use crate::memory::{Memories, PerObject};
 use crate::observe::{ObjectKey, Observed};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
-use crate::topology::{Access, Error as TopologyError, RecordWrite};
+use crate::topology::{Access, Error as TopologyError, RecordWrite, Silence};
 
 pub use reconcile::Pass;
 
@@ -185,6 +186,8 @@ pub struct Memory {
     deletions: PerObject<Moment>,
     /// The last reading of the obstacles of a child's pods.
     obstacles: PerObject<pods::Reading>,
+    /// The pods of each shard whose poolers let calls wait.
+    silent_poolers: PerObject<BTreeMap<String, Silence>>,
     nodes: nodes::NodeWatch,
     lost_volumes: PerObject<lost_volumes::Memory>,
     moves: PerObject<spread::Memory>,
@@ -206,6 +209,7 @@ impl Memory {
             foreign_roots: PerObject::new(memories, "foreign roots"),
             deletions: PerObject::new(memories, "partings"),
             obstacles: PerObject::new(memories, "obstacles"),
+            silent_poolers: PerObject::new(memories, "silent poolers"),
             nodes: nodes::NodeWatch::new(watches),
             lost_volumes: PerObject::new(memories, "lost volumes"),
             moves: PerObject::new(memories, "moves"),

@@ -26,7 +26,7 @@ use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus, TopologyReference};
 use multigres_planner::shard::{Action, Activity, decide};
 
 use self::clients::routes;
-use self::instances::{act, first_standbys, joined, primary};
+use self::instances::{act, first_standbys, joined, primary, silence};
 pub use self::memory::Memory;
 use super::child::{self, Child, ContextWith, Pass, Report, StatusParts, own_fields, topology};
 use crate::observe::{Change, ObjectKey, Observed};
@@ -52,11 +52,13 @@ impl Child for MultiShard {
         // The primary's Service moves first, because clients wait, and because the action may end the primary.
         routes::hurry(self, cx, &seen.state.roles, seen.asked).await;
         routes::wake_gateways(self, cx);
+        silence::watch(self, cx, &seen.state, &seen.pods);
         primary::watch(self, cx, &seen.state.roles).await;
         // A repair is taken while the snapshot is fresh. A step of a rollout needs the objects of its spec.
         let is_planned = decision.action.as_ref().is_some_and(Action::is_planned);
         let has_repaired = !is_planned && act::attempt(self, cx, pass, &mut seen, &decision).await;
         let (restore, import) = objects::apply(self, cx, pass, &mut seen, &decision).await;
+        silence::tell_term(self, cx, seen.facts.leader.as_ref()).await;
         pass.result.troubles.extend(routes::follow(self, cx, &seen, import.as_ref()).await);
         import::guard_slot(self, cx, import.as_ref()).await;
         // The inspection notes the poolers' role on each volume. The next pod of an instance needs that note.

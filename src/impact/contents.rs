@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use multigres_crds::resolve::Children;
-use multigres_crds::v1alpha1::{DatabaseRole, MultiShard, MultiShardSpec, RoleAccess};
+use multigres_crds::v1alpha1::{DatabaseRole, MultiShard, MultiShardSpec, RoleAccess, ShardPool};
 use multigres_webhooks::report::{quote, shorten};
 
 use super::clients::privileges;
@@ -56,6 +56,15 @@ pub fn changed(before: &Children, after: &Children) -> Vec<Consequence> {
         }
         if new.replace_lost_instances && !old.replace_lost_instances {
             tell(Disruption::GivenUp, "the volumes of lost instances are replaced from now on".to_owned());
+        }
+        let accepts = |shard: &MultiShardSpec| shard.accept_collation_change == Some(true);
+        let has_other_image =
+            |pool: &ShardPool| old.pools.iter().all(|it| it.postgres.image != pool.postgres.image);
+        if accepts(new) && (!accepts(old) || new.pools.iter().any(has_other_image)) {
+            tell(
+                Disruption::Revoked,
+                "clients wait for new indexes if an image sorts text differently".to_owned(),
+            );
         }
         for text in shared_objects(old, new) {
             tell(Disruption::Revoked, text);

@@ -63,6 +63,10 @@ pub struct Instance {
     pub lacks_agent_image: bool,
     /// The check that keeps the pod from starting.
     pub failed_check: Option<FailedCheck>,
+    /// The time at which the container of PostgreSQL was last killed for its memory.
+    pub killed_for_memory: Option<Timestamp>,
+    /// The image of that container, by its digest.
+    pub image_id: Option<String>,
     /// What it asks of autoscalers.
     pub autoscalers: Autoscalers,
 }
@@ -75,6 +79,13 @@ pub enum FailedCheck {
         /// The image.
         image: String,
         /// The requirement that it does not meet.
+        why: String,
+    },
+    /// An image sorts text in another order than the indexes.
+    Order {
+        /// The image.
+        image: String,
+        /// The versions that differ.
         why: String,
     },
     /// The data cannot be copied from the repository.
@@ -105,7 +116,12 @@ impl Instance {
         }
         let readiness = readiness(pod);
         let has_ended = matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
+        let server = init_containers(pod).find(|it| it["name"] == SERVING[0]).unwrap_or(&Value::Null);
+        let ends = ["state", "lastState"].map(|state| &server[state]["terminated"]);
+        let killed = ends.into_iter().find(|end| end["reason"] == "OOMKilled");
         Self {
+            killed_for_memory: killed.and_then(|end| end["finishedAt"].as_str()?.parse().ok()),
+            image_id: server["imageID"].as_str().filter(|id| id.contains('@')).map(str::to_owned),
             ip: pod["status"]["podIP"].as_str().filter(|_| !has_ended).and_then(|ip| ip.parse().ok()),
             created: pod["metadata"]["creationTimestamp"].as_str().and_then(|time| time.parse().ok()),
             ready: readiness["status"] == "True",
@@ -187,6 +203,9 @@ fn failed_check(pod: &Value, images: &BTreeMap<String, String>) -> Option<Failed
         let why = (!message.is_empty()).then(|| message.to_owned())?;
         match status["name"].as_str()? {
             CHECK_BUCKET => Some(FailedCheck::Bucket { why }),
+            COPY_DATA if ended["exitCode"] == multigres_agent::OTHER_ORDER => {
+                Some(FailedCheck::Order { image: images.get(COPY_DATA)?.clone(), why })
+            }
             COPY_DATA => Some(FailedCheck::Copy { why }),
             name if PREPARING.contains(&name) => {
                 Some(FailedCheck::Image { image: images.get(name)?.clone(), why })

@@ -131,7 +131,7 @@ fn progress(survey: &Survey, circumstances: &Circumstances) -> Option<(Reason, S
     if let Some(trouble) = circumstances.troubles.iter().find(|trouble| !trouble.lasting) {
         return Some(match &circumstances.awaits {
             // A pod may wait for a node for long, and must not hide the pending work meanwhile.
-            Some((reason, work)) if trouble.reason == Reason::PodCannotStart => {
+            Some((reason, work)) if matches!(trouble.reason, Reason::PodCannotStart | Reason::NoAnswer) => {
                 (*reason, format!("{work}. {}", trouble.message))
             }
             _ => (trouble.reason, trouble.message.clone()),

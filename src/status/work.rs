@@ -1,6 +1,6 @@
 //! The long step of an instance, from the reports in the log of its container.
 
-use multigres_agent::reports::{Advance, Report, Space, Step};
+use multigres_agent::reports::{Advance, End, Report, Space, Step};
 
 use super::progress::size;
 
@@ -30,6 +30,11 @@ pub fn of_pod(&Advance { step, advanced, bytes, total, .. }: &Advance, pod: &str
 /// The reason why the data of a diverged instance cannot be rewound.
 pub fn unrewindable(log: &str) -> Option<String> {
     Report::all(log).rev().find_map(|it| if let Report::Unrewindable(why) = it { Some(why) } else { None })
+}
+
+/// The last end of a server that nobody has stopped.
+pub fn end(log: &str) -> Option<End> {
+    Report::all(log).rev().find_map(|it| if let Report::Failed(end) = it { Some(end) } else { None })
 }
 
 /// The data volume at the last start of PostgreSQL.

@@ -1,5 +1,7 @@
 //! The address and the credentials of a topology. Every call begins with an [`Access`].
 
+use std::collections::BTreeMap;
+
 use multigres_crds::names;
 
 use super::etcd::desired::PLAIN;
@@ -25,6 +27,17 @@ pub struct Access {
     pub components: Option<ComponentTls>,
     /// False if the components do not really run, so that nothing may be called.
     pub is_online: bool,
+    /// The pods whose poolers are known to let each call wait. An observation does not ask them.
+    pub silent: BTreeMap<String, Silence>,
+}
+
+/// The way in which a pooler lets calls wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Silence {
+    /// No connection reaches it.
+    Unreachable,
+    /// It has connections, but does not even refuse an unknown call.
+    Frozen,
 }
 
 impl Access {

@@ -1,5 +1,6 @@
 //! The controllers' handle of all topologies.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use multigres_crds::v1alpha1::TopologyReference;
@@ -69,6 +70,7 @@ impl Topology {
         credentials: Option<ClientCredentials>,
     ) -> Access {
         let (address, root) = (to.address.clone(), to.root_path.clone());
-        Access { tenant, address, root, credentials, components: None, is_online: self.mode == Mode::Online }
+        let is_online = self.mode == Mode::Online;
+        Access { tenant, address, root, credentials, components: None, is_online, silent: BTreeMap::new() }
     }
 }

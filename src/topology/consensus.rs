@@ -40,7 +40,7 @@ const QUICK_CHECKPOINT: Duration = Duration::from_secs(2);
 /// Times for which a handover waits for the shutdown of a primary, with and without a checkpoint before. Its pooler first gives
 /// open transactions 3 s.
 const SHUTDOWN: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(4));
-/// Interval and time limit of the probes of a primary.
+/// Time limit of a probe.
 const PROBE: Duration = Duration::from_secs(1);
 
 /// The steps of a failover.
@@ -55,8 +55,8 @@ pub trait Consensus: Send + Sync {
         clients: &dyn DirectClients,
     ) -> Result<Option<String>, String>;
 
-    /// Returns once a pooler accepts no connection.
-    async fn until_unreachable(&self, pooler: SocketAddr);
+    /// Tries a pooler at an interval, and returns once it accepts no connection.
+    async fn until_unreachable(&self, pooler: SocketAddr, interval: Duration);
 }
 
 #[async_trait]
@@ -82,9 +82,9 @@ impl Consensus for Client {
         Box::pin(elect(&poolers, unseen.is_empty(), order, shard.durability_policy, clients)).await
     }
 
-    async fn until_unreachable(&self, pooler: SocketAddr) {
+    async fn until_unreachable(&self, pooler: SocketAddr, interval: Duration) {
         loop {
-            sleep(PROBE).await;
+            sleep(interval).await;
             if !matches!(timeout(PROBE, TcpStream::connect(pooler)).await, Ok(Ok(_))) {
                 return;
             }
@@ -107,7 +107,7 @@ impl Consensus for Offline {
         Err(Error::Absent.to_string())
     }
 
-    async fn until_unreachable(&self, _: SocketAddr) {
+    async fn until_unreachable(&self, _: SocketAddr, _: Duration) {
         std::future::pending::<()>().await;
     }
 }

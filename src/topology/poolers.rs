@@ -1,18 +1,22 @@
 //! Poolers: their registrations, and the status that they report.
 
+use std::io::ErrorKind;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use multigres_crds::names;
 use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_planner::succession::{Position, lsn};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
-use super::Error;
 use super::proto::multigres::{
     ConsensusStatus, GetAuthCredentialsRequest, GetAuthCredentialsResponse, MultiPooler, PostgresAction,
     PostgresStatus, SetTermPrimaryRequest, SetTermPrimaryResponse, Status, StatusRequest, StatusResponse,
 };
 use super::registered::Pooler;
-use crate::times::BOUND;
+use super::{Error, Silence};
+use crate::times::{BOUND, CONNECT};
 
 /// Names of the method in v0.1.0 and in later versions.
 const STATUS: [&str; 2] =
@@ -66,6 +70,20 @@ pub async fn status(pooler: &Pooler) -> (Result<StatusResponse, Error>, bool) {
 pub async fn is_locked_up(pooler: &Pooler) -> bool {
     refusal(pooler, UNKNOWN, REFUSAL).await.is_err_and(|error| error.is_unimplemented())
         && refusal(pooler, SET_TERM_PRIMARY, REFUSAL).await.is_err_and(|error| error.may_be_at_work())
+}
+
+/// None if a pooler answers, or if its pod refuses the connection. Neither costs any time.
+pub async fn silence(pooler: &Pooler) -> Option<Silence> {
+    if is_unreachable(pooler.address()?).await {
+        return Some(Silence::Unreachable);
+    }
+    timeout(CONNECT, refusal(pooler, UNKNOWN, BOUND)).await.is_err().then_some(Silence::Frozen)
+}
+
+/// True if a pod neither accepts nor refuses a connection.
+pub async fn is_unreachable(address: SocketAddr) -> bool {
+    let answer = timeout(CONNECT, TcpStream::connect(address)).await;
+    !answer.is_ok_and(|answer| answer.err().is_none_or(|error| error.kind() == ErrorKind::ConnectionRefused))
 }
 
 /// Waits for long work of a pooler, unless that accepts no connection twice in a row. An open call would notice a lost node
@@ -189,6 +207,23 @@ mod tests {
             ("cut off", Router::new().fallback(hangs()), false),
         ] {
             assert_eq!(is_locked_up(&serve(pooler).await).await, expected, "{what}");
+        }
+    }
+
+    #[tokio::test]
+    async fn only_a_pooler_that_lets_calls_wait_is_silent() {
+        let mut ended = serve(Router::new()).await;
+        ended.port_map.insert("grpc".to_owned(), 1);
+        for (what, pooler, expected) in [
+            ("working", serve(Router::new().fallback(async || refusal(Code::Unimplemented, ""))).await, None),
+            ("ended", ended, None),
+            (
+                "frozen",
+                serve(Router::new().route(UNKNOWN, post(std::future::pending::<()>))).await,
+                Some(Silence::Frozen),
+            ),
+        ] {
+            assert_eq!(silence(&pooler).await, expected, "{what}");
         }
     }
 

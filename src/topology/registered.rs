@@ -2,7 +2,7 @@
 //!
 //! Only a [`Pooler`] can be called, and only this file creates one: for a pod of the tenant.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::ops::Deref;
 
 use super::credentials::ComponentTls;
@@ -30,6 +30,11 @@ impl Pooler {
         let has_own_role = access.tenant.pods.has_pooler_role(record.pod());
         let tls = access.components.clone().filter(|_| !access.tenant.pods.is_plain(record.pod()));
         Some(Self { record, ip, tls, has_own_role })
+    }
+
+    /// The address of its gRPC server, while its pod runs.
+    pub fn address(&self) -> Option<SocketAddr> {
+        Some((self.ip?, u16::try_from(*self.port_map.get("grpc")?).ok()?).into())
     }
 
     /// The gRPC server of a pooler.

@@ -26,7 +26,7 @@ const REFUSALS: [&str; 9] = ["23", "25", "40001", "40P01", "42", "53", "57P03", 
 pub struct Clients {
     gateways: Vec<Gateway>,
     record: Arc<Mutex<Record>>,
-    _tasks: JoinSet<()>,
+    tasks: JoinSet<()>,
 }
 
 #[derive(Default)]
@@ -35,6 +35,17 @@ struct Record {
     writes: Vec<Write>,
     newest: Option<i64>,
     stale_reads: usize,
+    direct_reads: DirectReads,
+}
+
+/// The reads of instances that have called themselves the primary, which is all that `uri_direct` asks.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DirectReads {
+    pub all: usize,
+    /// Those that lacked an acknowledged write.
+    pub stale: usize,
+    /// The longest time for which such a write had been acknowledged.
+    pub oldest: Duration,
 }
 
 impl Clients {
@@ -52,7 +63,18 @@ impl Clients {
         for (client, gateway) in gateways.iter().enumerate() {
             tasks.spawn(work(client, gateway.clone(), patient.contains(&client), Arc::clone(&record)));
         }
-        Ok(Self { gateways, record, _tasks: tasks })
+        Ok(Self { gateways, record, tasks })
+    }
+
+    /// Adds a client for each of these instances, which reads for as long as that is a primary.
+    pub fn read_directly(&mut self, instances: Vec<Gateway>) {
+        for instance in instances {
+            self.tasks.spawn(read_directly(instance, Arc::clone(&self.record)));
+        }
+    }
+
+    pub fn direct_reads(&self) -> DirectReads {
+        lock(&self.record).direct_reads
     }
 
     /// All writes so far.
@@ -196,4 +218,29 @@ async fn read(session: &Client, limit: Duration, record: &Mutex<Record>) -> bool
     let Ok(Ok(found)) = timeout(limit, column(session, &select)).await else { return false };
     lock(record).stale_reads += usize::from(found.is_empty());
     true
+}
+
+/// Keeps its session while it can, and opens a new one after each error.
+async fn read_directly(instance: Gateway, record: Arc<Mutex<Record>>) {
+    const NEWEST: &str =
+        "select coalesce((select max(value) from history), -1) where not pg_is_in_recovery()";
+    loop {
+        sleep(PAUSE).await;
+        let Ok(session) = instance.connect().await else { continue };
+        while let sent = Instant::now()
+            && let Ok(Ok(found)) = timeout(STATEMENT_TIMEOUT, column(&session, NEWEST)).await
+        {
+            if let Some(newest) = found.first().and_then(|value| value.parse::<i64>().ok()) {
+                let Record { writes, direct_reads, .. } = &mut *lock(&record);
+                let later = writes.iter().rev().take_while(|write| write.value > newest);
+                let missed = later
+                    .filter(|write| matches!(write.outcome, Outcome::Acknowledged(_)) && write.ended < sent);
+                let age = missed.map(|write| sent - write.ended).max();
+                direct_reads.all += 1;
+                direct_reads.stale += usize::from(age.is_some());
+                direct_reads.oldest = direct_reads.oldest.max(age.unwrap_or_default());
+            }
+            sleep(PAUSE / 2).await;
+        }
+    }
 }

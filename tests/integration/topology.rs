@@ -151,6 +151,7 @@ async fn serves(access: &Access) {
 fn access(address: &str, credentials: Option<ClientCredentials>) -> Access {
     let tenant = tenant("ns", "c", "1");
     Access {
+        silent: std::collections::BTreeMap::new(),
         tenant,
         address: address.to_owned(),
         root: ROOT.to_owned(),
@@ -342,7 +343,7 @@ async fn nothing_is_called_or_known_unless_the_topology_is_online() -> anyhow::R
             access.archiver(&id).await.err(),
         ];
         assert!(errors.iter().all(|error| matches!(error, Some(Error::Absent))), "{errors:?}");
-        let probe = topology.consensus.until_unreachable(listener.local_addr()?);
+        let probe = topology.consensus.until_unreachable(listener.local_addr()?, Duration::from_secs(1));
         assert!(tokio::time::timeout(Duration::from_millis(1500), probe).await.is_err());
     }
     assert!(listener.accept().is_err(), "the operator has connected");

@@ -127,6 +127,7 @@ spec:
       - name: short
         spec:
           replaceLostInstances: true
+          acceptCollationChange: true
           connection: Direct
           primaryService:
             type: LoadBalancer

@@ -14,7 +14,7 @@ pub fn promised_term() -> Result<i64> {
     term(&PROMISE.text()?).with_context(|| format!("cannot read the term in {}", PROMISE.display()))
 }
 
-fn term(promise: &str) -> Option<i64> {
+pub fn term(promise: &str) -> Option<i64> {
     if promise.trim().is_empty() {
         return Some(0);
     }

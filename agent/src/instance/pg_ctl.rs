@@ -7,12 +7,11 @@ use std::fs::File;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use multigres_agent::POOLER;
 use multigres_agent::reports::{Report, Step};
 use multigres_agent::settings::Instance;
 use rustix::io::{FdFlags, fcntl_setfd};
 
-use super::{access, configuration, slots, steps};
+use super::{access, configuration, ends, slots, steps};
 use crate::paths::{
     BACKUP_LABEL, CONFIGURATION, DATA, INITIALIZED, ISSUED_CERTIFICATE, LAST_START, LOG, LOG_PIPE,
     MAIN_SETTINGS, PARAMETERS, PARTLY_REWOUND, PASSWORDS, RULES, SLOTS, STANDBY_SIGNAL, STOPPED, SYNCHRONOUS,
@@ -86,6 +85,8 @@ fn stop(arguments: &[&str]) -> Result<i32> {
 
 fn start(arguments: &[&str]) -> Result<i32> {
     let instance: Instance = system::settings()?;
+    // The start matters more than the reason for the last end.
+    let _ = ends::report();
     STOPPED.remove()?;
     if let Ok(space) = VOLUME.space() {
         warn!("{}", Report::Space(space));
@@ -109,6 +110,7 @@ fn start(arguments: &[&str]) -> Result<i32> {
     // The last option counts. pgctld names a file in the data, which would be part of each backup.
     pg_ctl.arg("-l").arg(if LOG_PIPE.has()? { &*LOG_PIPE } else { &*LOG });
     DATA.join("postgresql.log").remove()?;
+    let _ = ends::note_start();
     steps::announce(Step::Recovery, Some(std::io::stdout()));
     if let Some(lock) = &single {
         // The server inherits the lock, and so holds it until its last process ends.
@@ -169,9 +171,10 @@ fn options(instance: &Instance) -> Result<Options> {
     try_overrides(&options)?;
     options.extend(limits::lacking());
 
-    // A primary can keep its clients out only if its pooler has a role of its own.
-    let has_own_role = !STANDBY_SIGNAL.has()? && configured("pg1-user")?.as_deref() == Some(POOLER);
-    if has_own_role && !settings::effective(STANDBYS, &MAIN_SETTINGS)?.is_empty() {
+    if !STANDBY_SIGNAL.has()?
+        && access::can_close()?
+        && !settings::effective(STANDBYS, &MAIN_SETTINGS)?.is_empty()
+    {
         access::close_until_a_standby_follows()?;
     } else {
         access::open()?;

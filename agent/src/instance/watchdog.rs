@@ -13,7 +13,7 @@ use multigres_agent::settings::Instance;
 
 use self::judge::{Action, HANG, Judge, Seen};
 use super::secrets::Secrets;
-use super::{consensus, slots};
+use super::{consensus, fence, order, slots, tablespaces};
 use crate::paths::{ACCEPTED, LAST_START, PGCTLD_SOCKET, PORT, SOCKETS, STOPPED};
 use crate::postgres::server;
 use crate::postgres::session::{Answer, ping};
@@ -33,9 +33,15 @@ pub fn run() -> Result<i32> {
         std::thread::spawn(move || slots::watch(&database));
     }
     std::thread::spawn(|| Errors::of("instance").note(crate::start::founding::start_early()));
+    std::thread::spawn(fence::watch);
+    std::thread::spawn(order::watch);
+    let mut guard = tablespaces::Guard::default();
     let (mut judge, mut errors, mut secrets) = (Judge::default(), Errors::of("instance"), Secrets::default());
     loop {
         let answer = ping(&SOCKETS, PORT, Duration::from_secs(3));
+        if answer == Answer::Accepts {
+            errors.note(guard.follow_role());
+        }
         errors.note(show(answer));
         if errors.note(round(answer, &mut judge)) == Some(Action::End) {
             say!("PostgreSQL has not answered for {} s, so its container ends.", HANG.as_secs());

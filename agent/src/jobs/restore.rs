@@ -17,8 +17,8 @@ use multigres_agent::settings::{Adoption, Part, Restore, Target};
 use super::Steps;
 use crate::paths::{BACKUP_SETTINGS, DATA_SETTINGS, VOLUME};
 use crate::postgres::private::{self, ARCHIVING, Private};
-use crate::postgres::server;
 use crate::postgres::settings::RESTORE_COMMAND;
+use crate::postgres::{SUPERUSER, collations, server};
 use crate::repository::Repository;
 use crate::repository::bucket::Bucket;
 use crate::repository::claim::{Purpose, mark};
@@ -102,6 +102,9 @@ impl Job {
                 if *part != Part::Drill {
                     self.once("load the libraries", "load_libraries", checks::load_libraries)?;
                 }
+                if facts().is_ok_and(|facts| facts.accepts_other_order) {
+                    self.rebuild_indexes()?;
+                }
                 self.once("check the data", "check", checks::check_data)
             }
         }
@@ -117,8 +120,20 @@ impl Job {
         self.restore(target)?;
         self.once("rename the database", "rename", || adoption::rename(adoption))?;
         self.once("forget the old shard", "forget", || adoption::forget(adoption))?;
+        self.rebuild_indexes()?;
         self.once("adopt the data", "adopt", || adoption::adopt(adoption, !self.is_recovery()))?;
         private::stop()
+    }
+
+    /// The backup may be from an image with another order of text. After a failure, the primary tries again, and names the index.
+    /// A person needs it to remove the cause.
+    fn rebuild_indexes(&self) -> Result<()> {
+        self.once("rebuild outdated indexes", "reindex", || {
+            if let Err(error) = collations::rebuild(SUPERUSER, false, &mut collations::Rebuilt::new()) {
+                warn!("Not all indexes are rebuilt: {error:#}");
+            }
+            Ok(())
+        })
     }
 
     /// Starts a server on the restored data, with further options.

@@ -1,5 +1,6 @@
 //! The data of PostgreSQL, its server and its programs.
 
+pub mod collations;
 pub mod data;
 pub mod private;
 pub mod server;

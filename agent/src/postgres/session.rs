@@ -65,6 +65,13 @@ fn provider() -> rustls::crypto::CryptoProvider {
     rustls::crypto::ring::default_provider()
 }
 
+/// TLS that accepts [any certificate](AnyCertificate).
+pub fn tls() -> Result<ClientConfig> {
+    let builder =
+        ClientConfig::builder_with_provider(Arc::new(provider())).with_safe_default_protocol_versions()?;
+    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate)).with_no_client_auth())
+}
+
 impl Session {
     /// A session with the role of the pooler, which needs no password and is never kept out.
     pub fn of_pooler(limit: Option<Duration>) -> Result<Self> {
@@ -73,12 +80,7 @@ impl Session {
 
     pub fn open(login: &Config, limit: Option<Duration>) -> Result<Self> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let tls = ClientConfig::builder_with_provider(Arc::new(provider()))
-            .with_safe_default_protocol_versions()?
-            .dangerous()
-            .with_custom_certificate_verifier(Arc::new(AnyCertificate))
-            .with_no_client_auth();
-        let (client, connection) = finish(&runtime, limit, login.connect(MakeRustlsConnect::new(tls)))?;
+        let (client, connection) = finish(&runtime, limit, login.connect(MakeRustlsConnect::new(tls()?)))?;
         runtime.spawn(connection);
         Ok(Self { client, runtime, limit })
     }

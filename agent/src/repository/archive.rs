@@ -44,12 +44,19 @@ impl Repository {
             .map(|name| format!("{ROOT}/{name}")))
     }
 
-    /// The newest segment. An interrupted push may leave a directory without one.
     pub fn newest_archived(&self) -> Result<Option<Archived>> {
-        let repository = self.clone().with("IO_TIMEOUT", "10");
+        Ok(self.archived_before("~", 1)?.pop())
+    }
+
+    /// So many segments whose names are before this one, the newest first. An interrupted push may leave a directory without one.
+    pub fn archived_before(&self, name: &str, count: usize) -> Result<Vec<Archived>> {
+        let (repository, mut found) = (self.clone().with("IO_TIMEOUT", "10"), Vec::new());
         for version in repository.versions()? {
-            for directory in repository.list(&version)?.keys().rev().filter(|name| is_directory(name)) {
-                let newest = repository.list(&format!("{version}/{directory}"))?.iter().rev().find_map(
+            for directory in
+                repository.list(&version)?.keys().rev().filter(|it| is_directory(it) && it.as_str() < name)
+            {
+                let entries = repository.list(&format!("{version}/{directory}"))?;
+                let segments = entries.iter().rev().filter(|(other, _)| other.as_str() < name).filter_map(
                     |(name, entry)| {
                         parse(name).map(|(file, checksum)| Archived {
                             file,
@@ -58,12 +65,13 @@ impl Repository {
                         })
                     },
                 );
-                if newest.is_some() {
-                    return Ok(newest);
+                found.extend(segments.take(count - found.len()));
+                if found.len() == count {
+                    return Ok(found);
                 }
             }
         }
-        Ok(None)
+        Ok(found)
     }
 
     pub fn has_history(&self, timeline: u32) -> Result<bool> {

@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow, bail, ensure};
 use multigres_agent::facts::Facts;
 use multigres_agent::info::State;
 
-use super::{compare, founding, single};
+use super::{compare, founding, order, single};
 use crate::paths::{
     AWAITED_BACKUP, AWAITED_PEERS, BACKUP_LABEL, BOOTSTRAPPING, CONTROL, COPYING, DATA, INITIALIZED,
     OF_NEW_SHARD, PARTLY_REWOUND, POSTMASTER, SINGLE, UNREWINDABLE,
@@ -28,6 +28,7 @@ pub fn run() -> Result<()> {
         return Ok(());
     }
     let (facts, repository) = (facts()?, Repository::of_variables().working_in(&COPYING));
+    order::check(&facts)?;
     if UNREWINDABLE.has()? && facts.replaceable == Some(pod_name()) && newest_backup(&repository).is_ok() {
         say!("No rewind has worked, so a backup replaces the data.");
         discard()?;

@@ -4,5 +4,6 @@ pub mod bucket;
 mod compare;
 pub mod copy;
 pub mod founding;
+mod order;
 pub mod peers;
 pub mod single;

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use multigres_agent::IS_NEW_COPY;
 use multigres_agent::facts::Facts;
+use multigres_agent::{IS_NEW_COPY, POOLER};
 use tokio_postgres::Config;
 use tokio_postgres::error::SqlState;
 
@@ -76,8 +76,7 @@ impl Peers {
 
 /// Makes the standbys of a primary that has started again connect at once. Their next attempt would come up to 5 s later.
 pub fn wake(facts: &Facts) -> Result<()> {
-    for host in facts.voters.iter().filter(|host| !is_of(host, &pod_name())) {
-        let login = login_at(host, &facts.database)?;
+    for login in logins(facts)? {
         // A reload ends the pause between two attempts. An instance that misses it loses only time.
         std::thread::spawn(move || {
             Session::open(&login, seconds(2))?.run("select pg_reload_conf() where pg_is_in_recovery()")
@@ -86,10 +85,16 @@ pub fn wake(facts: &Facts) -> Result<()> {
     Ok(())
 }
 
-fn login_at(host: &str, database: &str) -> Result<Config> {
+/// The logins at the other voters, with the role that none keeps out.
+pub fn logins(facts: &Facts) -> Result<Vec<Config>> {
+    let others = facts.voters.iter().filter(|host| !is_of(host, &pod_name()));
+    others.map(|host| login_at(host, POOLER, &facts.database)).collect()
+}
+
+fn login_at(host: &str, role: &str, database: &str) -> Result<Config> {
     let password = read_pgpass(&PASSWORDS.text()?).map_or_default(|(_, password)| password);
     let options = "-c search_path=pg_catalog -c statement_timeout=3s";
-    Ok(login(host, SUPERUSER, database).password(password).options(options).clone())
+    Ok(login(host, role, database).password(password).options(options).clone())
 }
 
 fn is_of(host: &str, pod: &str) -> bool {
@@ -97,19 +102,26 @@ fn is_of(host: &str, pod: &str) -> bool {
 }
 
 fn ask_one(host: &str, database: &str) -> Result<Peers> {
+    let [superuser, pooler] = [login_at(host, SUPERUSER, database)?, login_at(host, POOLER, database)?];
     match ping(Path::new(host), PORT, Duration::from_secs(2)) {
         Answer::Silent => return Ok(Peers::Absent),
         Answer::Rejects => return Ok(Peers::Starting),
         Answer::Accepts => {}
     }
+    let is_new_copy =
+        |login| Session::open(login, seconds(4))?.value(IS_NEW_COPY).map(|answer| answer == "t");
     // The password on this volume may be outdated, which must not stop the instance.
-    Ok(match Session::open(&login_at(host, database)?, seconds(4)).and_then(|it| it.value(IS_NEW_COPY)) {
-        Ok(is_new_copy) if is_new_copy == "t" => Peers::Absent,
-        Ok(_) => Peers::Checked,
-        // Only a primary has rules that keep this role out.
+    Ok(match is_new_copy(&superuser) {
+        Ok(true) => Peers::Absent,
+        Ok(false) => Peers::Checked,
+        // A primary may have rules that keep this role out, and so may a new copy with another order of text.
         Err(error) => match refusal(&error).map(|error| (error.code(), error.routine())) {
             Some((&SqlState::INVALID_AUTHORIZATION_SPECIFICATION, Some("ClientAuthentication"))) => {
-                Peers::Checked
+                if is_new_copy(&pooler).unwrap_or(false) {
+                    Peers::Absent
+                } else {
+                    Peers::Checked
+                }
             }
             _ => Peers::Doubtful,
         },

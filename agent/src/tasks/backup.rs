@@ -1,7 +1,5 @@
 //! Takes a backup, and reads it again.
 
-mod new_files;
-
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
@@ -9,6 +7,7 @@ use multigres_agent::info::Info;
 use multigres_agent::reports::Progress;
 use walkdir::WalkDir;
 
+use super::stored;
 use crate::paths::DATA;
 use crate::repository::{Repository, code_of, fetch, new_label, succeeded};
 use crate::system::files::Files;
@@ -58,7 +57,7 @@ pub fn take(
             }?
         };
     // `verify` also reads the files of earlier backups, so it is left to judge full backups and doubtful ones.
-    if (label.ends_with('F') || new_files::check(&repository, &label).is_err())
+    if (label.ends_with('F') || stored::check(&repository, &label).is_err())
         && let Some(findings) = repository.verify(&label)?
     {
         // Restores would prefer it to an older good one.

@@ -2,6 +2,8 @@
 
 mod backup;
 pub mod places;
+mod reread;
+mod stored;
 mod survey;
 
 use std::io::{BufRead, BufReader};
@@ -13,15 +15,16 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use multigres_agent::POOLER;
 use multigres_agent::calls::{Call, Volumes, Work};
 use multigres_agent::reports::Space;
 use multigres_agent::wal::WalFile;
 use serde_json::{Value, json};
 
 use crate::containers::backup_server::SPACE;
-use crate::instance::{configuration, consensus};
+use crate::instance::{access, configuration, consensus};
 use crate::paths::{BACKUPS, VOLUME};
-use crate::postgres::data;
+use crate::postgres::{SUPERUSER, collations, data};
 use crate::repository::bucket::Bucket;
 use crate::repository::claim::{Foreign, Purpose, mark};
 use crate::repository::{Repository, hand_over};
@@ -52,6 +55,7 @@ fn answer(call: Call) -> Result<Value> {
         Call::FollowTakeover(owner) => json!(hand_over::follow(&owner)?),
         Call::Reload(wanted) => json!(configuration::reload(&wanted)?),
         Call::Join(term) => json!(consensus::join(term)?),
+        Call::Collations => json!(collations::survey(if access::can_close()? { POOLER } else { SUPERUSER })?),
     })
 }
 
@@ -74,6 +78,7 @@ fn perform(work: Work, directory: &Path) -> Result<Value> {
             json!(backup::take(repository, directory, &job, creates, &options)?)
         }
         Work::Survey(timeline, recheck) => json!(survey::run(repository, directory, timeline, recheck)?),
+        Work::Reread => json!(reread::run(&repository, directory)?),
         Work::Queue(files) => json!(files.into_iter().for_each(queue)),
         Work::LastCommit(segments) => json!(last_commit(&repository, directory, &segments)?),
         Work::Expire(options) => {

@@ -56,6 +56,8 @@ fn finish(shell: &mut Command, root: &Path, script: &str) -> (bool, String, Stri
         .args(["-c", &format!(". \"$TESTS/common/prelude.sh\"\n{script}")])
         .envs([("TESTS", TESTS), ("BUILT", env!("CARGO_BIN_EXE_multigres-agent"))])
         .env(ROOT, root)
+        // The watchdog would ask the API server of a machine that is itself a pod.
+        .env_remove("KUBERNETES_SERVICE_HOST")
         .current_dir(root)
         .stdin(Stdio::null())
         .stdout(File::options().create(true).append(true).open(&files[0]).unwrap())

@@ -73,6 +73,31 @@ turned off: []
 }
 
 #[test]
+fn no_client_meets_indexes_with_another_order_of_text() {
+    let expected = r#"in use: "icu:de" "libc"
+same: 0
+libc: 76 it sorts text by version N of libc, but the indexes have N
+icu:de: 76 it sorts text by version N of icu:de, but the indexes have N
+accepted: closed
+rebuilt: by_default by_expression by_icu
+open: 1
+a duplicate: in database "postgres": index public.by_default: could not create unique index "by_default"
+beside clients: 1 unknown 0
+"#;
+    check(&["17", "18"], "collations", expected);
+}
+
+#[test]
+fn a_primary_refuses_a_tablespace_and_a_failed_start_has_its_reason() {
+    let expected = r#"could not create symbolic link "pg_tblspc/N": Permission denied
+{"Message":{"text":"could not access file \"absent\": No such file or directory","hint":null,"lasts":true}}
+"Unknown"
+a stop is no failure
+"#;
+    check(&["15", "18"], "ends", expected);
+}
+
+#[test]
 fn no_statement_brings_a_password_into_the_log_of_postgresql() {
     for server in ["15", "18"].into_iter().filter_map(Server::new) {
         let log = play(&server, "instance/postgresql/log.sh");

@@ -45,7 +45,7 @@
     rm "$ROOT/backups"; fact advice null; fact retained "[\"pod-0\", $ME]"; volume; starts
     volume awaited-a-backup; WORDS=99 starts | grep -c "retained data of pod-0 $POD is served"
     fact hadData true; volume; tries; ls
-  prints: starts 1 awaited-a-backup
+  prints: starts 1 awaited-a-backup libc
 - name: only the first attempt waits for the first backup of the shard
   setup: *empty
   script: |
@@ -74,10 +74,10 @@
     data='{"initdb": [], "role": "", "rule": {"coordinator": "", "policy": "", "quorum": "", "copies": 2}, "backup": {"job": "", "annotations": {}}}'
     turn() { fact founding "{\"pod\": \"$1\", \"until\": $(($(date +%s) + $2)), \"data\": $data}"; starts; ls -A | grep -v '^pg_s\|^pgb'; }
   script: turn other -60; HOOK='[ "$(grep -c info "$ROOT/calls")" != 4 ] || echo A:false >"$ROOT/backups"'; turn other 600
-  prints: starts of-a-new-shard starts pg_data
+  prints: starts libc of-a-new-shard starts libc pg_data
 - name: an instance whose turn has ended or failed leaves an empty volume to its pooler
   setup: *founding
   script: |
     stub initdb :; stub pgctld 'echo tried >>"$ROOT/tries"; mkdir "$PGDATA"; exit 1'; mkdir -p "$ROOT/multigres/bin"; mv "$ROOT/stubs/pgctld" "$ROOT/multigres/bin"
     turn "$POD" -1; turn "$POD" 600; cat "$ROOT/tries"
-  prints: starts of-a-new-shard starts of-a-new-shard tried
+  prints: starts libc of-a-new-shard starts libc of-a-new-shard tried

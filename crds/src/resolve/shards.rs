@@ -62,6 +62,7 @@ impl ChildResolver<'_> {
             connection_secret: spec.connection_secret.clone(),
             persistent_volume_claim_retention_policy: self.retention(),
             replace_lost_instances: self.spec.replaces_lost_instances(spec),
+            accept_collation_change: spec.accept_collation_change.filter(|accepts| *accepts),
             postgres_exporter: self.exporter(spec),
             parameters: parameters(self.spec, spec, group),
             pools: group.pools.iter().map(|pool| self.pool(spec, pool)).collect(),

@@ -240,6 +240,10 @@ pub struct DatabaseTemplateSpec {
     /// start anew on another PVC. The former one is kept. Default: `databases.replaceLostInstances`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_lost_instances: Option<bool>,
+    /// Lets instances start with an image that sorts text in another order. Clients are then kept out from the switchover
+    /// until the indexes are rebuilt. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accept_collation_change: Option<bool>,
     /// Lets logical replication slots with the option `failover` follow the primary. Needs PostgreSQL 17. A
     /// change restarts the instances. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]

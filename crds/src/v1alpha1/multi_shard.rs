@@ -131,6 +131,9 @@ pub struct MultiShardSpec {
     /// out-of-service nodes. A lost backup PVC is kept.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replace_lost_instances: bool,
+    /// Lets instances start with an image that sorts text in another order, and rebuild the indexes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accept_collation_change: Option<bool>,
     /// The Prometheus exporter in each instance, if it is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgres_exporter: Option<ResolvedContainer>,
@@ -544,6 +547,12 @@ pub struct MultiShardStatus {
     /// The data of each voter, by the name of its pod. An instance whose data is older than this votes like a new copy.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub known_data: BTreeMap<String, KnownData>,
+    /// The version of each collation that the primary uses: `libc`, and `icu:LOCALE`. A pod with another one does not start.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub collations: BTreeMap<String, String>,
+    /// The files of the repository that no longer have their checksums.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub damage: Option<RepositoryDamage>,
     /// The sizes that data volumes have reached by `growUpTo`, by the name of their pool. New volumes get them too.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub grown_volumes: BTreeMap<String, Quantity>,
@@ -559,6 +568,17 @@ pub struct MultiShardStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20))]
     pub rehearsals: Vec<RehearsalStatus>,
+}
+
+/// Damaged files of a repository. Each stays listed until it expires, or is read as sound again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RepositoryDamage {
+    /// Segments of WAL, and files of backups as `LABEL/PATH`. If there are 1000, no older WAL counts as sound.
+    #[schemars(length(max = 1000))]
+    pub files: Vec<String>,
+    /// The operator takes a backup that is later than this one.
+    pub after_backup: String,
 }
 
 /// The data that an instance was last seen with.

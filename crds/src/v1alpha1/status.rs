@@ -75,6 +75,8 @@ pub const CHANGES_WAITING: &str = "ChangesWaiting";
 pub const VERSION_MISMATCH: &str = "VersionMismatch";
 /// Condition that is true while PostgreSQL sorts text by another version of its collation than the data was written with.
 pub const COLLATION_CHANGED: &str = "CollationChanged";
+/// Condition that is true for an hour after a server of PostgreSQL has ended without being stopped.
+pub const POSTGRES_CRASHED: &str = "PostgresCrashed";
 /// Type of the condition about values of `ALTER SYSTEM` that differ from the spec.
 pub const PARAMETERS_OVERRIDDEN: &str = "ParametersOverridden";
 /// Condition that is true while a subscription confirms rows to its publisher before a standby has them.

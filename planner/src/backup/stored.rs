@@ -40,7 +40,7 @@ pub struct StoredBackup {
     pub complete: bool,
     /// True if pgBackRest still lists it, although its manifest is gone, or that of a backup that it builds on.
     pub is_lost: bool,
-    /// True if it lacks other files, or a backup that it builds on does. pgBackRest keeps it until it expires.
+    /// True if other files of it are missing or damaged, or of a backup that it builds on. pgBackRest keeps it until it expires.
     pub is_damaged: bool,
     /// Label of the backup that it builds on.
     pub prior: Option<String>,
@@ -82,7 +82,12 @@ pub fn mark_damaged(backups: &mut [StoredBackup], stored: &BTreeMap<String, u64>
     let is_short =
         |backup: &&StoredBackup| stored.get(&backup.id).is_none_or(|bytes| *bytes < backup.stored_size);
     let short = backups.iter().filter(is_short).map(|backup| backup.id.clone()).collect();
-    for backup in with_dependents(backups, short) {
+    mark_unsound(backups, short);
+}
+
+/// Marks these backups as damaged, and all that build on them.
+pub(super) fn mark_unsound(backups: &mut [StoredBackup], ids: BTreeSet<String>) {
+    for backup in with_dependents(backups, ids) {
         (backup.is_damaged, backup.complete) = (true, false);
     }
 }

@@ -43,6 +43,8 @@ pub struct Survey {
     pub commits: BTreeMap<WalFile, Timestamp>,
     /// The use of the volume, unless the repository is in a bucket.
     pub space: Option<Space>,
+    /// The damaged files that the repository no longer has.
+    pub expired: Vec<String>,
 }
 
 /// Reason why nothing can be restored from a repository.

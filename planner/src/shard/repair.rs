@@ -4,7 +4,8 @@
 //!   PostgreSQL that was killed while it hung, and never start another one (Multigres v0.1.0). If there is no
 //!   primary, each instance whose PostgreSQL does not run is restarted: its pooler waits for a rewind to a primary,
 //!   and the other instances are too few to elect one. A pooler that stops PostgreSQL for a rewind can deadlock
-//!   with its own monitor, while its probes pass. It is restarted too, and so is a primary whose commits hang.
+//!   with its own monitor, while its probes pass. It is restarted too, and so is a primary whose commits hang. A server
+//!   that fails for a cause that a new pod would meet again is not.
 //! - **Rewind**: an instance with WAL that its primary does not have cannot follow, and Multigres v0.1.0 does not
 //!   notice this once PostgreSQL runs as a standby. A rewind discards that WAL.
 //! - **Restore in place**: if the rewind of a diverged instance fails again and again. See `in_place`.
@@ -288,6 +289,7 @@ pub(super) fn propose(shard: &ShardState, ShardMemory { losses, .. }: &ShardMemo
     let may_restart = |pod: &Pod, purpose| {
         !losses.restarted.contains_key(&pod.name)
             && !shard.full_volumes.contains(&pod.name)
+            && (pod.outdated.is_some() || !shard.failing.contains(&pod.name))
             && may_go(shard, &pod.name, purpose).is_ok()
     };
     if needs_revival(shard, losses) {

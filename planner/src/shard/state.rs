@@ -78,6 +78,8 @@ pub struct ShardState {
     pub lost_volumes: BTreeSet<String>,
     /// Names of the pods whose data volumes are full. A new pod would not help them.
     pub full_volumes: BTreeSet<String>,
+    /// The pods whose PostgreSQL fails for a cause that a new pod would meet again.
+    pub failing: BTreeSet<String>,
     /// Uid of the pod whose PostgreSQL has stopped writing WAL as the primary.
     pub hung: Option<String>,
     /// Uid of a standby that follows the primary, but whose pooler has refused each query for a while.

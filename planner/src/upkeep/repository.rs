@@ -9,6 +9,7 @@ use multigres_crds::v1alpha1::{BackupRetention, BackupType, RecoverableRange};
 
 use super::archive::Archive;
 use crate::Moment;
+use crate::backup::damage::Damage;
 use crate::backup::survey::{Chain, Fault, Survey};
 use crate::backup::{Expiry, StoredBackup, abandoned, counted, expiry};
 use crate::shard::{Activity, ROLLOUT_TIMEOUT, ShardState};
@@ -117,6 +118,12 @@ pub struct Repository {
     pub found: Option<Arc<Found>>,
     /// The present circumstances.
     pub occasion: Occasion,
+    /// The files that were found damaged.
+    pub damage: Damage,
+    /// The beginning of the last reading, with the newest backup at that time.
+    read: Option<(Moment, String)>,
+    /// Alive while a reading runs.
+    reading: Weak<()>,
     /// The last attempt.
     tried: Option<(Occasion, Moment)>,
     /// Moment of the first attempt.
@@ -196,7 +203,7 @@ impl Repository {
             Some(Fault::Unusable(why)) => Err(format!("the backups of its shard cannot be listed: {why}")),
             _ if found.survey.lost().is_some() => Err("a backup of its shard is missing".to_owned()),
             _ if found.survey.backups.last().is_some_and(|newest| newest.is_damaged) => {
-                Err("the newest backup of its shard lacks files".to_owned())
+                Err("the newest backup of its shard lacks files, or has damaged ones".to_owned())
             }
             _ if !found.survey.backups.iter().any(|backup| backup.complete) => {
                 Err("no backup of its shard is complete".to_owned())
@@ -227,6 +234,7 @@ impl Repository {
 
     /// The interval counts from here, so that there is time to act on the result of a slow survey.
     pub fn end(&mut self, found: Arc<Found>) {
+        self.damage.forget(&found.survey.expired);
         // A backup that has ended meanwhile may have removed others.
         let have_files = found.survey.backups.iter().all(StoredBackup::has_files);
         if have_files || found.occasion.changes == self.occasion.changes {
@@ -234,11 +242,26 @@ impl Repository {
         }
     }
 
-    /// The backup to request after a gap or a lost backup, or as the first one after a move, an election or the replacement of a
+    /// Begins to read the next share of the repository, after a survey or a new backup. It lasts until the result is dropped.
+    pub fn begin_reading(&mut self, now: Moment) -> Option<Arc<()>> {
+        let survey = &self.found.as_ref()?.survey;
+        let newest = &survey.backups.last().filter(|_| survey.fault.is_none())?.id;
+        let last = self.read.as_ref().filter(|(_, backup)| backup == newest).map(|(at, _)| *at);
+        if self.reading.strong_count() > 0 || !now.is_due(last, INTERVAL) {
+            return None;
+        }
+        let reading = Arc::new(());
+        (self.reading, self.read) = (Arc::downgrade(&reading), Some((now, newest.clone())));
+        Some(reading)
+    }
+
+    /// The backup to request after a gap, damage or a lost backup, or as the first one after a move, an election or the replacement of a
     /// volume. Otherwise, a lost repository waits for a person, who may bring it back.
     pub fn wanted(&mut self, found: &Found, archive: &Archive, state: &ShardState) -> Option<BackupType> {
         let (has_lost, is_overdue) = (found.survey.lost().is_some(), archive.failing(state.now).is_some());
+        let replacement = self.damage.wanted(&found.survey);
         let is_due = has_lost
+            || replacement.is_some()
             || (found.lacks_election() && (!state.durability.is_single() || state.backups.is_urgent));
         self.requested.take_if(|_| found.chain == Chain::Whole && !is_due);
         // A new pod checks that the location is empty, so one that comes later waits for the end of the move.
@@ -254,8 +277,15 @@ impl Repository {
             !archive.fails()
         };
         // If an incremental backup has failed, its base may be damaged.
-        ((found.needs_backup() || is_due) && can_succeed && state.now.is_due(self.requested, INTERVAL))
-            .then(|| if self.requested.is_some() { BackupType::Full } else { found.survey.closing_type() })
+        ((found.needs_backup() || is_due) && can_succeed && state.now.is_due(self.requested, INTERVAL)).then(
+            || {
+                if self.requested.is_some() {
+                    BackupType::Full
+                } else {
+                    replacement.unwrap_or(found.survey.closing_type())
+                }
+            },
+        )
     }
 
     /// True if backups may be expired now. A rollout comes first, but only for a limited time: it may wait for an

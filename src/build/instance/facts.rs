@@ -2,8 +2,8 @@
 
 use kube::ResourceExt;
 use multigres_agent::facts::{Claim, Facts, FirstData, Founding, Single, Standbys, Trial};
-use multigres_crds::names;
 use multigres_crds::v1alpha1::{MultiShard, MultiShardSpec, RECOVERED, Truth, condition};
+use multigres_crds::{address, names};
 
 use super::first_data::{first_backup, first_rule};
 use super::pooler::pooler_host;
@@ -46,6 +46,14 @@ pub fn of(shard: &MultiShard, env: &Environment, known: &ShardFacts) -> Facts {
         trial: trial(shard),
         claim: owner.clone().filter(|_| !shard.is_initialized() || is_moving).map(claim),
         owner,
+        topology: address::parse(&spec.global_topology.address)
+            .into_iter()
+            .flatten()
+            .map(|it| it.to_string())
+            .collect(),
+        leader: known.leader.clone(),
+        order: status.map_or_default(|status| status.collations.clone()),
+        accepts_other_order: spec.accept_collation_change == Some(true),
     }
 }
 

@@ -2,6 +2,8 @@
 
 pub(super) mod credentials;
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Resource, ResourceExt};
 use multigres_crds::kind::StoredObject;
@@ -13,7 +15,7 @@ use super::tenant::{self, InCluster};
 use super::{Context, secrets};
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, ClientCredentials, ComponentTls, Error};
+use crate::topology::{Access, ClientCredentials, ComponentTls, Error, Silence};
 
 /// Access to a topology that an object uses.
 pub async fn access(
@@ -36,7 +38,8 @@ pub async fn access(
 /// Access to the topology of a shard, and to its poolers and orchestrators.
 pub async fn of_shard(shard: &MultiShard, cx: &Context) -> Result<Access, Trouble> {
     let spec = &shard.spec;
-    let access = access(cx, shard, &spec.global_topology).await?;
+    let access =
+        Access { silent: silent_poolers(shard, cx), ..access(cx, shard, &spec.global_topology).await? };
     let Some(secret) = &spec.pods.internal_tls_secret_ref else { return Ok(access) };
     // A managed etcd has the same certificate.
     let is_same = spec.global_topology.tls.as_ref() == Some(&TopologyTls::of(secret));
@@ -46,6 +49,21 @@ pub async fn of_shard(shard: &MultiShard, cx: &Context) -> Result<Access, Troubl
     };
     let server_name = names::internal_server(&spec.cluster, shard.namespace_str());
     Ok(Access { components: Some(ComponentTls { credentials, server_name }), ..access })
+}
+
+/// The pods of a shard whose poolers let calls wait.
+pub fn silent_poolers(shard: &MultiShard, cx: &Context) -> BTreeMap<String, Silence> {
+    cx.memory.silent_poolers.get(shard.uid_str()).unwrap_or_default()
+}
+
+/// Notes if the pooler of a pod lets calls wait. True if that is news.
+pub fn note_silence(shard: &MultiShard, cx: &Context, pod: &str, silence: Option<Silence>) -> bool {
+    let (all, uid) = (&cx.memory.silent_poolers, shard.uid_str());
+    let before = match silence {
+        Some(silence) => all.update(uid, |silent| silent.insert(pod.to_owned(), silence)),
+        None => all.lock().get_mut(uid).and_then(|silent| silent.remove(pod)),
+    };
+    before != silence
 }
 
 /// Reads the certificate of a client, and the authority of its servers.

@@ -252,6 +252,7 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     shard.switchover.clone_from(&wanted.switchover);
     shard.force_rollout_at.clone_from(&wanted.force_rollout_at);
     shard.replace_lost_instances = wanted.replace_lost_instances;
+    shard.accept_collation_change = wanted.accept_collation_change;
 }
 
 /// Passes on the changes of an import, except a new cutover. A cutover that has left the spec is withdrawn, also if its

@@ -5,6 +5,7 @@ pub mod notices;
 pub mod reload;
 pub mod slots;
 
+mod collations;
 mod consensus;
 mod settings;
 
@@ -19,6 +20,7 @@ use multigres_planner::shard::{Pod, ShardState};
 use multigres_planner::{Moment, Reason};
 
 use super::Context;
+use super::instances::ends;
 use super::volumes::space;
 use crate::build::reload::Configuration;
 use crate::controllers::child::topology;
@@ -49,7 +51,7 @@ pub struct Memory {
     /// The uids of the standbys that follow while their poolers refuse queries, each with the first and last moment.
     refusals: BTreeMap<String, (Moment, Moment)>,
     failed_reload: Option<reload::Failure>,
-    collations: Option<notices::Collations>,
+    collations: collations::Readings,
 }
 
 #[derive(Clone, Default, PartialEq)]
@@ -74,7 +76,14 @@ impl Memory {
     pub fn refuses_clients(&self, primary: Option<&String>) -> bool {
         let answer = primary.and_then(|pod| self.results.answers.get(pod));
         self.results.is_dropped
-            || answer.is_some_and(|it| it.is_taken_over || (it.is_primary && it.awaits_standby))
+            || answer.is_some_and(|it| {
+                it.is_taken_over || (it.is_primary && (it.awaits_standby || it.has_other_order))
+            })
+    }
+
+    /// True if a pod keeps clients out, because its image sorts text in another order than the indexes.
+    pub fn has_other_order(&self, pod: &str) -> bool {
+        self.results.answers.get(pod).is_some_and(|answer| answer.has_other_order)
     }
 
     /// True if a commit may have waited for some seconds in a pod.
@@ -115,6 +124,8 @@ pub struct Findings {
     pub health: Vec<ConditionState>,
     /// The problem of a primary that refuses writes to prevent a wraparound.
     pub wraparound: Option<Trouble>,
+    /// The version of each collation in use, once it was read.
+    pub collations: Option<BTreeMap<String, String>>,
     pub reload: reload::Progress,
     /// True if the next inspection should follow soon.
     pub is_hurried: bool,
@@ -139,7 +150,9 @@ pub fn follow(
     let overridden = settings::overridden(shard, &answers);
     let current = settings::current(answers, &state.roles);
     let is_hurried = reload.is_imminent
-        || current.values().any(|answer| answer.is_primary && answer.awaits_standby)
+        || current
+            .values()
+            .any(|answer| answer.is_primary && (answer.awaits_standby || answer.has_other_order))
         || (may_grow && space::fills_quickly(shard, cx, state.now));
     // The first backup of a shard is made before its tables exist.
     let has_begun = state.roles.primary.is_some() || state.roles.promised > Some(0);
@@ -154,7 +167,10 @@ pub fn follow(
             cx.memory.tasks.spawn(run(shard.clone(), cx.clone(), state.roles.clone(), wanted.cloned()));
         }
     });
-    let faults = current.iter().filter_map(|(pod, answer)| settings::fault(pod, answer));
+    let faults = current.iter().filter_map(|(pod, answer)| {
+        settings::fault(pod, answer).or_else(|| collations::trouble(pod, answer))
+    });
+    let collations = collations::found(shard, cx);
     let refusing = cx.memory.with(shard, |known| known.inspection.refusing(state).map(refusal));
     let figures = recent_figures(shard, cx, state);
     let before = shard.status.as_ref().map_or(&[][..], |status| &status.conditions);
@@ -162,11 +178,13 @@ pub fn follow(
         health: health::conditions(&figures, before)
             .into_iter()
             .chain(settings::read_only(&current))
+            .chain(collations::condition(collations.as_ref(), &current))
             .collect(),
         wraparound: health::wraparound(&figures),
         troubles: lost.into_iter().chain(faults).chain(refusing).chain(reload.refusal.clone()).collect(),
         overridden,
         subscriptions: settings::subscriptions_at_risk(shard, &current),
+        collations: collations.map(|found| found.order),
         reload,
         is_hurried,
     }
@@ -197,6 +215,7 @@ async fn run(shard: MultiShard, cx: Context, roles: Roles, wanted: Option<Config
     if let Ok(global) = topology::of_shard(&shard, &cx).await {
         let inspector = Inspector { shard: &shard, cx: &cx, roles: &roles, global };
         has_news = inspector.inspect(&mut results).await;
+        has_news |= collations::read(&inspector, &results.answers).await;
         // If the primary has not answered, an election may have begun.
         if let Some(wanted) = wanted.filter(|_| results.has_primary && !shard.spec.paused) {
             has_news |= reload::run(&inspector, &wanted, &mut results.answers).await;
@@ -270,6 +289,9 @@ impl Inspector<'_> {
             match finding {
                 Some(Finding::NoDatabase) => is_dropped |= is_primary || roles.primary.is_none(),
                 Some(Finding::Answer(mut answer, Health { position, .. })) => {
+                    if let Some(end) = answer.last_end() {
+                        ends::note(shard, cx, pod, end).await;
+                    }
                     if let Err(error) = settings::repair(self, pod, &member.id, &answer).await {
                         tracing::warn!(%error, pod, "its settings were not repaired");
                     }

@@ -3,6 +3,7 @@
 pub mod act;
 pub mod commits;
 pub mod copies;
+pub mod ends;
 pub mod first_standbys;
 pub mod joined;
 pub mod long_steps;
@@ -10,6 +11,7 @@ pub mod nodes;
 pub mod primary;
 pub mod readiness;
 pub mod room;
+pub mod silence;
 
 mod failover;
 mod task;
@@ -36,6 +38,10 @@ pub struct Memory {
     joined: BTreeMap<String, joined::Volume>,
     /// The logs of the instances that do not follow, by the uid of the pod.
     logs: BTreeMap<String, long_steps::Log>,
+    /// The probes of the instances, by the name of the pod.
+    probes: BTreeMap<String, silence::Probe>,
+    /// The last end of a server in each pod, by its name.
+    ends: BTreeMap<String, ends::Known>,
     /// The last reading of the pods that copy a backup.
     copies: Option<(Moment, BTreeMap<String, CopyProgress>)>,
 }

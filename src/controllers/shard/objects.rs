@@ -10,6 +10,7 @@ use multigres_planner::shard::{Action, Decision, Pool, ShardState};
 
 use super::clients::{certificates, routes, shard_map};
 use super::inspection::reload;
+use super::instances::silence;
 use super::logins::{self, superuser};
 use super::observe::Seen;
 use super::restore::{self, RestoreReport, drill, recovery, rehearsal};
@@ -64,6 +65,7 @@ pub async fn apply(
         replicas,
         budget,
         configuration: reload::proven(shard, cx, &seen.state, seen.configuration.as_ref()).await,
+        leader: silence::leader(shard, cx, &seen.state),
         server_images: seen.server.images(),
         ..about_data(shard, cx, &seen.state, pass.built).await
     };

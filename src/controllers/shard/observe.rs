@@ -16,7 +16,7 @@ use multigres_planner::shard::{Handovers, NewRoot, ShardState};
 use self::instances::Instances;
 use super::inspection::slots::{self, Slots};
 use super::instances::nodes::Nodes;
-use super::instances::{Task, commits, long_steps, room};
+use super::instances::{Task, commits, ends, long_steps, room};
 use super::logins::superuser::{self, Review};
 use super::volumes::{growth, space};
 use super::{Context, backups, import};
@@ -102,6 +102,7 @@ pub async fn observe(shard: &MultiShard, cx: &Context, manifests: &[Manifest]) -
     space::note(shard, cx, &mut state);
     let slots = slots::compare(shard, cx, &state);
     state.is_consensus_lost = cx.memory.with(shard, |known| known.inspection.is_consensus_lost());
+    state.failing = ends::observe(shard, cx, &labeled).await;
     state.hung = commits::hung_uid(shard, cx);
     state.refusing =
         cx.memory.with(shard, |known| known.inspection.refusing(&state).map(|pod| pod.uid.clone()));

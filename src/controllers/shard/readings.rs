@@ -8,7 +8,7 @@ use multigres_planner::Reason;
 use multigres_planner::shard::Decision;
 
 use super::inspection::{self, Findings, notices};
-use super::instances::{commits, copies, long_steps};
+use super::instances::{commits, copies, ends, long_steps, silence};
 use super::logins::superuser;
 use super::observe::Seen;
 use super::upkeep::Done;
@@ -28,6 +28,8 @@ pub struct Readings {
     /// The problem of the volumes that are full.
     pub full: Option<Trouble>,
     pub foreign_prefix: Option<Trouble>,
+    /// The problem of instances that do not answer, or whose PostgreSQL has failed.
+    pub absence: Option<Trouble>,
     /// The progress of the pods that copy a backup. None if no pod may copy.
     pub copies: Option<BTreeMap<String, CopyProgress>>,
     /// Reason and message for the long steps that make progress.
@@ -66,7 +68,9 @@ pub async fn follow(
     });
     let is_restoring = restore.trouble.as_ref().is_some_and(|trouble| !trouble.lasting);
     let (volumes, full) = space::report(shard, cx, state, growth.may_grow);
+    let (failure, crash) = ends::report(shard, cx, state);
     Readings {
+        absence: silence::trouble(shard, cx, state).or(failure),
         copies: copies::observe(shard, cx, pods, is_restoring).await,
         inspected,
         no_commits,
@@ -74,7 +78,7 @@ pub async fn follow(
         volumes,
         full,
         foreign_prefix: backups::foreign_prefix(shard, cx),
-        notices: notices::conditions(shard, cx, state).await,
+        notices: notices::conditions(shard, cx, state).await.into_iter().chain(crash).collect(),
         bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
         steps: long_steps::follow(shard, cx, state),
         password_version: superuser::password_version(shard, cx),

@@ -52,14 +52,8 @@ pub fn report(
     // The readiness in the status is read later. A pod that is ready by then has only just returned.
     let is_rejoining = state.is_rejoining || (!state.is_paused && ready < expected.len());
     let (serving, following) = (serving(shown), following(shown, &expected, is_rejoining));
-    // Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of
-    // the shard reports its orchestrators.
-    let is_moving = matches!(decision.rollout_wait, Some(Wait::Move(..)));
-    let polls = roles.has_poolers()
+    let polls = needs_polls(shard, roles, &decision)
         || readings.awaits_pooler
-        || is_moving
-        || matches!(decision.rollout_wait, Some(Wait::Room { .. } | Wait::NewSpec))
-        || shard.spec.pods.single_instance_pool.is_some()
         || restore.trouble.is_some()
         || copies.is_some();
     let troubles = [
@@ -82,13 +76,18 @@ pub fn report(
         || (readings.is_testing && serving.met == Truth::True)
         || (shard.spec.pods.single_instance_pool.is_some() && !state.is_paused)
         || (troubles.is_empty() && is_changing(&state, serving.met, following.met));
-    let repository = backups.as_ref().and_then(|backups| backups.repository.clone());
+    let (repository, damage) = backups.as_ref().map(|it| (it.repository.clone(), it.damage.clone())).unzip();
     let first_backup = backups.as_ref().and_then(|backups| first_backup(backups, is_closed));
     let (backup, backed_up) = backups.map(|backups| (backups.status, backups.condition)).unzip();
-    let stuck = stuck_pod(&pods, state.time).filter(|_| !is_moving);
+    let stuck =
+        stuck_pod(&pods, state.time).filter(|_| !matches!(decision.rollout_wait, Some(Wait::Move(..))));
     let wait = decision.hold.or(decision.rollout_wait).or_else(|| state.growth.clone().map(Wait::Growth));
     let report = Report {
-        troubles: troubles.into_iter().chain(import.as_ref().and_then(import::trouble)).collect(),
+        troubles: troubles
+            .into_iter()
+            .chain(import.as_ref().and_then(import::trouble))
+            .chain(readings.absence)
+            .collect(),
         requirements: [serving]
             .into_iter()
             .chain(requirement(shard))
@@ -128,7 +127,7 @@ pub fn report(
         primary: shown.primary.clone(),
         primary_cell: shown.primary_cell().map(str::to_owned),
         backup: backup.or(before.backup),
-        repository: repository.or(before.repository),
+        repository: repository.flatten().or(before.repository),
         backup_claim: (shard.spec.pods.replaced_backup_claims > 0).then(|| shard.spec.backup_claim()),
         copies: copies.unwrap_or_default(),
         import,
@@ -139,6 +138,8 @@ pub fn report(
         configuration: inspected.reload.confirmed,
         volumes,
         known_data,
+        collations: inspected.collations.unwrap_or(before.collations),
+        damage: damage.unwrap_or(before.damage),
         grown_volumes: growth.reached,
         first_standbys,
         rehearsals,
@@ -147,6 +148,14 @@ pub fn report(
         ..before
     };
     (Some(found), report)
+}
+
+/// Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of the shard reports
+/// its orchestrators.
+fn needs_polls(shard: &MultiShard, roles: &Roles, decision: &Decision) -> bool {
+    roles.has_poolers()
+        || matches!(decision.rollout_wait, Some(Wait::Move(..) | Wait::Room { .. } | Wait::NewSpec))
+        || shard.spec.pods.single_instance_pool.is_some()
 }
 
 /// The requirement of `Ready` until a new shard has a backup from after its first election, and clients are let in.

@@ -54,9 +54,12 @@ pub async fn of_database(
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, seen, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
-    let is_taken_over = cx.memory.with(shard, |known| known.inspection.is_taken_over());
+    let refuses_logins = cx.memory.with(shard, |known| {
+        known.inspection.is_taken_over()
+            || state.roles.primary.as_ref().is_some_and(|pod| known.inspection.has_other_order(pod))
+    });
     let (extensions, logins) =
-        if import::is_unfinished(import.as_ref()) || state.is_consensus_lost || is_taken_over {
+        if import::is_unfinished(import.as_ref()) || state.is_consensus_lost || refuses_logins {
             Default::default()
         } else {
             (extensions::apply(shard, cx, state).await, logins::apply(shard, cx, &state.roles).await)

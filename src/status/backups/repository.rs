@@ -1,6 +1,7 @@
 //! Says why the newest commits of a shard cannot be restored from its repository.
 
 use multigres_planner::Reason;
+use multigres_planner::backup::damage::Damage;
 use multigres_planner::backup::survey::{Chain, Fault, Survey};
 
 use crate::status::ConditionState;
@@ -56,12 +57,31 @@ pub fn problem(survey: &Survey, chain: Chain, is_moving: bool) -> Option<(Reason
     })
 }
 
+/// The problem of damaged files, until a backup has followed them.
+pub fn damaged(damage: &Damage, survey: &Survey) -> Option<(Reason, String)> {
+    damage.wanted(survey).filter(|_| survey.fault.is_none())?;
+    let message = format!(
+        "The repository has damaged files: {}. The times that need them cannot be restored. The operator takes a backup. Check \
+         the storage of the repository.",
+        damage.names()
+    );
+    Some((Reason::RepositoryDamaged, message))
+}
+
 /// The problem in a condition, if it is one of those above.
 pub fn recorded_problem(said: ConditionState) -> Option<(Reason, String)> {
-    use Reason::{ArchiveGap, CheckingRepository, RepositoryMissing, RepositoryMoving, RepositoryUnusable};
+    use Reason::{
+        ArchiveGap, CheckingRepository, RepositoryDamaged, RepositoryMissing, RepositoryMoving,
+        RepositoryUnusable,
+    };
     matches!(
         said.reason,
-        ArchiveGap | CheckingRepository | RepositoryMissing | RepositoryMoving | RepositoryUnusable
+        ArchiveGap
+            | CheckingRepository
+            | RepositoryDamaged
+            | RepositoryMissing
+            | RepositoryMoving
+            | RepositoryUnusable
     )
     .then_some((said.reason, said.message))
 }

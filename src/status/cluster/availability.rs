@@ -17,6 +17,8 @@ pub(super) struct Part {
     available: Truth,
     /// True if clients are not served without it.
     is_needed: bool,
+    /// What keeps it from being ready.
+    why: Option<String>,
 }
 
 /// Everything in the spec that should serve. Components without pods are ignored.
@@ -55,7 +57,7 @@ pub(super) fn parts(
 
     let mut parts = Vec::new();
     let mut add = |name: String, available: Truth, is_needed: bool| {
-        parts.push(Part { name, available, is_needed });
+        parts.push(Part { name, available, is_needed, why: None });
     };
     add("The topology server".to_owned(), etcd, needs_topology);
     for etcd in cell_topo_servers {
@@ -82,13 +84,26 @@ pub(super) fn parts(
         }
     }
     for (name, database) in databases {
-        add(format!("Database {}", quote(name)), database.serving_writes, true);
+        let unsure = shards
+            .iter()
+            .filter(|shard| shard.spec.database == *name)
+            .filter_map(|shard| shard.status.as_ref());
+        let mut ready = unsure
+            .filter(|it| it.serving_writes == Truth::Unknown)
+            .filter_map(|it| condition(&it.conditions, READY));
+        let why = ready.find(|ready| ready.status != "True").map(|ready| ready.message.clone());
+        parts.push(Part {
+            name: format!("Database {}", quote(name)),
+            available: database.serving_writes,
+            is_needed: true,
+            why,
+        });
     }
     // `cells` covers missing cells, except for those of units. Any of these may be in use.
     let units_use_gateways = used.values().any(|shard| shard.unit);
     for ChildReference { kind, name } in &view.missing {
         let is_needed = kind == "MultiShard" || (kind == "MultiCell" && units_use_gateways);
-        add(format!("{kind} {name}"), Truth::False, is_needed);
+        parts.push(Part { name: format!("{kind} {name}"), available: Truth::False, is_needed, why: None });
     }
     parts
 }
@@ -124,11 +139,12 @@ pub(super) fn outage<'a>(
     parts: impl Iterator<Item = &'a Part>,
 ) -> Option<ConditionState> {
     let lacking = parts.filter(|part| part.available != Truth::True);
-    let Part { name, available, .. } = lacking.min_by_key(|part| part.available == Truth::Unknown)?;
+    let Part { name, available, why, .. } = lacking.min_by_key(|part| part.available == Truth::Unknown)?;
     let (reason, message) = if *available == Truth::False {
         (Reason::Unavailable, format!("{name} is not available."))
     } else {
-        (Reason::Unknown, format!("{name}: its availability is unknown."))
+        let why = why.as_ref().map_or_default(|why| format!(" {why}"));
+        (Reason::Unknown, format!("{name}: its availability is unknown.{why}"))
     };
     Some(ConditionState::new(type_, *available, reason, message))
 }

@@ -11,6 +11,16 @@ use super::{ChildState, ClusterView};
 use crate::status::backups::BACKED_UP;
 use crate::status::conditions::{ConditionState, Trouble, awaiting_window, paused, reconciling};
 
+/// The reasons of a shard that say more than which part is not available.
+const CAUSES: [Reason; 6] = [
+    Reason::CommitsHang,
+    Reason::WritesRefused,
+    Reason::NoAnswer,
+    Reason::PostgresFailed,
+    Reason::OutOfMemory,
+    Reason::CollationChanged,
+];
+
 /// The conditions, with those of the children.
 pub(super) fn cluster_conditions(
     view: &ClusterView,
@@ -40,8 +50,8 @@ pub(super) fn cluster_conditions(
         ConditionState::new(READY, false, trouble.reason, &trouble.message)
     } else if let Some(lost) = lost_volumes(children) {
         lost
-    } else if let Some((reason, message)) = children_with(children, READY, "False")
-        .find(|(reason, _)| matches!(reason, Reason::CommitsHang | Reason::WritesRefused))
+    } else if let Some((reason, message)) =
+        children_with(children, READY, "False").find(|(reason, _)| CAUSES.contains(reason))
     {
         ConditionState::new(READY, false, reason, message)
     } else if let Some(unready) = outage(READY, parts.iter()) {
@@ -77,6 +87,7 @@ pub(super) fn cluster_conditions(
     };
     conditions.extend(
         [
+            POSTGRES_CRASHED,
             CERTIFICATE_EXPIRING,
             VERSION_MISMATCH,
             COLLATION_CHANGED,

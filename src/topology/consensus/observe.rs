@@ -1,5 +1,7 @@
 //! Asks the poolers of a shard for their state.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use futures::FutureExt;
 use futures::future::join_all;
@@ -12,7 +14,7 @@ use super::roles::{ObservedPooler, cohort_leader, leader, roles, vacancy};
 use crate::topology::poolers::LoginFailure;
 use crate::topology::proto::multigres::{Status, StatusResponse};
 use crate::topology::registered::Pooler;
-use crate::topology::{Access, Client, Error, poolers, sql};
+use crate::topology::{Access, Client, Error, Silence, poolers, sql};
 
 /// Query: does this instance hear neither a primary nor a synchronous standby? A primary writes a heartbeat each second.
 const IS_QUIET: &str = "select not exists (select from pg_catalog.pg_stat_wal_receiver \
@@ -80,7 +82,11 @@ pub async fn observe_without(
         }
     }
     let is_single = shard.durability_policy.is_single();
-    let observe = |pooler: Pooler| observe_pooler(pooler, lost, is_single);
+    let observe = |pooler: Pooler| {
+        let known = (lost == Some(pooler.pod())).then_some(Silence::Unreachable);
+        let known = known.or(global.silent.get(pooler.pod()).copied());
+        observe_pooler(pooler, known, is_single)
+    };
     let mut poolers = join_all(registered.into_iter().map(observe)).await;
     let unannounced = Box::pin(announcement::unannounced(&poolers)).await;
     for observed in &mut poolers {
@@ -111,9 +117,12 @@ async fn diagnose(observed: ObservedPooler, may_be_cut_off: bool) -> ObservedPoo
 }
 
 /// Asks a pooler for its status. If it does not answer, or cannot log in to PostgreSQL, looks for the reason.
-async fn observe_pooler(pooler: Pooler, lost: Option<&str>, is_single: bool) -> ObservedPooler {
-    if lost == Some(pooler.pod()) {
-        return ObservedPooler { is_unreachable: true, ..ObservedPooler::new(pooler, None) };
+async fn observe_pooler(pooler: Pooler, known: Option<Silence>, is_single: bool) -> ObservedPooler {
+    if let Some(silence) = known {
+        return ObservedPooler {
+            is_unreachable: silence == Silence::Unreachable,
+            ..ObservedPooler::new(pooler, None)
+        };
     }
     let (answer, is_of_other_version) = poolers::status(&pooler).await;
     if let Err(error) = &answer {
@@ -132,6 +141,16 @@ async fn observe_pooler(pooler: Pooler, lost: Option<&str>, is_single: bool) -> 
 }
 
 impl Access {
+    /// Tells `note` again and again how a pooler lets calls wait. Returns as soon as it answers or refuses.
+    pub async fn follow_silence(&self, pooler: &PoolerId, mut note: impl FnMut(Silence)) {
+        let Ok(pooler) = self.pooler(pooler).await else { return };
+        while let Some(silence) = poolers::silence(&pooler).await {
+            note(silence);
+            // A missing route fails at once.
+            tokio::time::sleep(Duration::from_millis(250)).await;
+        }
+    }
+
     /// True if the PostgreSQL of a pooler runs, but refuses logins, as during a recovery.
     pub async fn refuses_logins(&self, pooler: &PoolerId) -> bool {
         let Ok(pooler) = self.pooler(pooler).await else { return false };

@@ -1,6 +1,7 @@
 //! Inspects and repairs the state that an administrator can break: stored settings, and the tables of the consensus.
 
 use multigres_agent::calls::Call;
+use multigres_agent::reports::End;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};
 use multigres_planner::consensus_tables::reconstruction;
 use multigres_planner::roles::PoolerId;
@@ -61,6 +62,11 @@ pub struct Inspection {
     pub awaits_standby: bool,
     /// True if the instance refuses clients, because another cluster takes its bucket over.
     pub is_taken_over: bool,
+    /// True if the instance refuses clients, because its image sorts text in another order than the indexes.
+    pub has_other_order: bool,
+    /// Set while a primary rebuilds its indexes for that order: the error of the last attempt, or an empty text.
+    pub rebuilding: Option<String>,
+    last_end: Option<String>,
     /// The digest of the loaded parameters and `pg_hba` rules. None if the instance cannot reload them.
     pub configuration: Option<String>,
     /// True if a statement that began some seconds ago waits for the WAL or for a standby.
@@ -82,6 +88,11 @@ pub struct Inspection {
 }
 
 impl Inspection {
+    /// The last end of a server in its pod that nobody has stopped.
+    pub fn last_end(&self) -> Option<End> {
+        serde_json::from_str(self.last_end.as_ref()?).ok()
+    }
+
     /// True if the stored rule is missing, older than the `known` one, or restored from the dump of another shard.
     pub fn lacks_rule<'p>(
         &self,

@@ -9,11 +9,12 @@ use std::collections::BTreeMap;
 
 use async_trait::async_trait;
 use k8s_openapi::jiff::Timestamp;
-use multigres_agent::calls::{Attempt, Call, Listing, Work};
+use multigres_agent::calls::{Attempt, Call, Listing, Reread, Work};
 pub use multigres_agent::calls::{Coverage, Recheck, Run};
 use multigres_agent::facts::Claim;
 use multigres_agent::info::Info;
 use multigres_crds::v1alpha1::{BackupType, MultiShardSpec};
+use multigres_planner::backup::damage::Damage;
 use multigres_planner::backup::survey::Survey;
 use multigres_planner::backup::wal::WalFile;
 use multigres_planner::backup::{Expiry, StoredBackup};
@@ -79,6 +80,8 @@ pub struct SurveyOrder {
     pub commits: BTreeMap<WalFile, Timestamp>,
     /// What is listed although the primary remembers it.
     pub recheck: Recheck,
+    /// The files that do not count.
+    pub damage: Damage,
 }
 
 /// The state of a primary's archiver.
@@ -192,6 +195,10 @@ impl Access {
             agent::finish(primary, SURVEY, Work::Survey(current.timeline, order.recheck)).await?;
         let coverage = found.contents.as_ref().map_or_default(|contents| contents.coverage);
         let mut survey = listing::survey(found, shard, current);
+        if survey.fault.is_none() && !coverage.is_partial {
+            survey.expired = order.damage.expired(&survey);
+        }
+        order.damage.apply(&mut survey);
 
         let forgotten: Vec<WalFile> = survey.forgotten().take(MAX_QUEUED).collect();
         if order.mends && !forgotten.is_empty() {
@@ -208,6 +215,11 @@ impl Access {
             survey.commits.extend(commit.map(|commit| (last, commit)));
         }
         Ok((survey, coverage))
+    }
+
+    /// Lets a primary read the next share of its repository again.
+    pub async fn reread(&self, primary: &PoolerId) -> Result<Reread, Error> {
+        agent::finish(&self.pooler(primary).await?, "reading", Work::Reread).await
     }
 
     /// Expires backups, and WAL that no remaining backup needs. On the primary, pgBackRest's lock keeps backups out.

@@ -12,6 +12,9 @@ select pg_catalog.json_build_object(
   -- The agent keeps clients out with these files.
   'awaits_standby', pg_catalog.pg_read_file('../pg_hba.conf', 0, 8, true) is not distinct from '# start ',
   'is_taken_over', (pg_catalog.pg_stat_file('../taken-over', true)).size is not null,
+  'has_other_order', (pg_catalog.pg_stat_file('../other-order', true)).size is not null,
+  'rebuilding', pg_catalog.pg_read_file('../rebuilding', 0, 8192, true),
+  'last_end', pg_catalog.pg_read_file('/run/settings/last-end', 0, 8192, true),
   'configuration', case when pg_catalog.current_setting('config_file') like '%/main.conf'
     then pg_catalog.current_setting('multigres_operator.configuration', true) end,
   -- Only the start of a statement is known, so a long one counts too once it commits.

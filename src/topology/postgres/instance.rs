@@ -1,6 +1,6 @@
-//! Reloads the configuration of an instance, and measures its volumes.
+//! Reloads the configuration of an instance, and reads the use of its volumes and collations.
 
-use multigres_agent::calls::{Call, Volumes};
+use multigres_agent::calls::{Call, Collations, Volumes};
 use multigres_planner::roles::PoolerId;
 use serde::Deserialize;
 
@@ -35,6 +35,11 @@ impl Access {
             async { agent::call(&self.pooler(id).await?, "reload", &Call::Reload(wanted.clone())).await };
         let refusal: Option<String> = call.await.map_err(|error| NotReloaded::Failed(error.to_string()))?;
         refusal.map_or(Ok(()), |why| Err(NotReloaded::Refused(why)))
+    }
+
+    /// The collations that the databases of an instance use.
+    pub async fn collations(&self, id: &PoolerId) -> Result<Collations, Error> {
+        agent::call(&self.pooler(id).await?, "collations", &Call::Collations).await
     }
 
     /// Measures the data volume of an instance, and on request that of the backups. This writes to neither.

@@ -5,12 +5,15 @@ mod backups;
 mod boundary;
 mod bringup;
 mod cascade;
+mod causes;
 mod cell_etcd;
 mod certificates;
 mod clients;
+mod collations;
 mod comebacks;
 mod copies;
 mod corrections;
+mod damage;
 mod defaults;
 mod direct;
 mod disasters;
@@ -20,6 +23,7 @@ pub mod external;
 pub mod failover;
 mod failures;
 mod false_alarms;
+mod fences;
 mod forced;
 mod full_node;
 mod further_databases;
@@ -160,6 +164,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(hang::a_hanging_primary_is_restarted, "The primary's PostgreSQL hangs"),
     scenario!(false_alarms::a_primary_behind_locks_stays, "A superuser holds locks for long"),
     scenario!(false_alarms::a_stall_of_all_volumes_passes, "All instances stall together"),
+    scenario!(fences::a_replaced_primary_answers_nobody, "A client still reaches a primary that is cut off"),
+    scenario!(fences::a_primary_closes_only_on_two_signs, "The standbys stop, and the API server is away"),
     scenario!(hang::a_primary_that_cannot_commit_is_replaced, "The primary's WAL hangs"),
     scenario!(health::alerts_fire_and_clear, "Lag, used connections and old ids"),
     scenario!(health::a_slow_primary_stays, "Ten minutes of load on busy cores"),
@@ -315,6 +321,10 @@ pub const SCENARIOS: &[Scenario] = &[
         repository::an_interrupted_first_backup_is_repeated,
         "The first backup of a shard is interrupted"
     ),
+    scenario!(causes::a_tablespace_is_refused_or_named, "A superuser creates a tablespace"),
+    scenario!(causes::a_kill_for_memory_is_named, "A query exceeds the memory limit"),
+    scenario!(collations::no_instance_serves_another_order_of_text, "A tag moves to another C library"),
+    scenario!(damage::damaged_files_are_found_and_replaced, "Files of the repository are overwritten"),
     scenario!(repository::a_deleted_backup_is_replaced, "The backups are deleted, but still listed"),
     scenario!(repository::a_lost_repository_is_started_again, "The repository is emptied"),
     scenario!(
@@ -448,6 +458,9 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(idle_cost::idle_clusters_are_compared, "The start and the CPU time of idle clusters")
         .on(nodes::workers),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
+    scenario!(nodes::a_dead_node_is_named, "The status names a dead node").on(nodes::workers),
+    scenario!(nodes::a_primary_without_its_network_closes, "The primary's node is cut off, and freezes")
+        .on(nodes::workers),
     scenario!(nodes::the_pause_is_measured, "The pause after a node's death").on(nodes::workers),
     soak!(nodes::three_cells_survive_each_fault, "Nodes fail under the manifest for production")
         .on(nodes::workers),

@@ -5,6 +5,7 @@ mod faults;
 mod layouts;
 mod pause;
 mod quick_start;
+mod silent;
 mod table;
 mod turnover;
 mod warned;
@@ -22,6 +23,7 @@ pub use assigned_ids::assigned_user_ids_work;
 pub use layouts::{local_volumes, network_volumes, short_form, workers};
 pub use pause::the_pause_is_measured;
 pub use quick_start::the_quick_start_survives_each_node;
+pub use silent::{a_dead_node_is_named, a_primary_without_its_network_closes};
 pub use turnover::{
     a_database_grows_with_its_team, a_lost_node_waits_for_the_plugin, a_node_that_stays_away_is_replaced,
     a_stopped_machine_has_lost_nothing, claims_go_with_their_node, drained_instances_spread_again,
@@ -135,7 +137,7 @@ async fn play(
 
         let row = strike(bench, cluster, clients, fault, victim, lasts).await;
         let row = row.with_context(|| format!("fault {number}: {fault}"))?;
-        bench.report.note(&format!("fault {number}: {row:?}"));
+        bench.report.note(&format!("fault {number}: {row:?}; so far: {:?}", clients.direct_reads()));
         let anomalies = row.anomalies.clone();
         rows.push(row);
         ensure!(anomalies.is_empty(), "after fault {number}, {fault}: {anomalies:?}");

@@ -36,6 +36,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | `ChangesWaiting` | a disruptive change waits for a [window](changes.md#windows) or a [rehearsal](postgresql-upgrades.md#rehearsals); the message says what, and when it begins |
 | `VersionMismatch` | a pooler runs [another version of Multigres](images.md#versions-of-multigres) than the operator supports |
 | `CollationChanged` | the image sorts text differently than the one that built the indexes |
+| `PostgresCrashed` | PostgreSQL has [ended by itself](troubleshooting.md#postgresql-ends-or-does-not-start) within the last hour; the message has its reason |
 | `PasswordIsHash` | a Secret has a hash in the place of a password |
 | `ParametersOverridden` | `ALTER SYSTEM` has given parameters [other values than the spec](parameters.md#alter-system) |
 | `SubscriptionsAtRisk` | a subscription commits without waiting for a standby, and the operator has not corrected that, so [a failover can lose its rows](failures.md#failures-that-can-lose-commits) |

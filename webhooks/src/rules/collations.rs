@@ -7,7 +7,7 @@ use crate::rules::images::PostgresImage;
 use crate::rules::postgres_version::{each_changed_image, each_changed_image_of_shard};
 
 rule!(
-    /// Another release of Debian may sort text differently. Indexes of text then miss rows until they are rebuilt.
+    /// Another release of Debian may sort text differently. An instance with it starts only if the indexes may be rebuilt.
     W38 = cluster: other_release, child: other_release_of_shard
 );
 
@@ -22,8 +22,9 @@ fn other_release_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 #[expect(clippy::needless_pass_by_value, reason = "the signature of the callback")]
 fn compare(path: FieldPath, was: PostgresImage<'_>, is: PostgresImage<'_>, report: &mut Reporter<'_>) {
     if let Some((old, new)) = was.release().zip(is.release()).filter(|(old, new)| old != new) {
-        let message =
-            format!("Debian {old} → {new} may sort text differently; run REINDEX DATABASE after the rollout");
+        let message = format!(
+            "Debian {old} → {new} may sort text differently; the rollout then needs acceptCollationChange: true"
+        );
         report.warn_of(&path, message);
     }
 }
@@ -40,8 +41,7 @@ mod tests {
         let tag = |tag: &str| {
             vec![edit("/spec/databases", "/images", json!({"postgres": format!("postgres:{tag}")}))]
         };
-        let warning =
-            "Debian bookworm → trixie may sort text differently; run REINDEX DATABASE after the rollout";
+        let warning = "Debian bookworm → trixie may sort text differently; the rollout then needs acceptCollationChange: true";
         update(
             "W38",
             &[

@@ -2008,6 +2008,12 @@ spec:
                         spec:
                           description: The database's settings.
                           properties:
+                            acceptCollationChange:
+                              description: |-
+                                Lets instances start with an image that sorts text in another order. Clients are then kept out from the switchover
+                                until the indexes are rebuilt. Default: false.
+                              nullable: true
+                              type: boolean
                             backup:
                               description: Backups of this database.
                               nullable: true

@@ -51,6 +51,10 @@ spec:
           spec:
             description: Desired state of the object.
             properties:
+              acceptCollationChange:
+                description: Lets instances start with an image that sorts text in another order, and rebuild the indexes.
+                nullable: true
+                type: boolean
               backup:
                 description: Backups of this shard. Only the leading shard of a database uses the schedules.
                 properties:
@@ -2613,6 +2617,11 @@ spec:
                 description: True while clients are kept out of a new shard, until it has a backup from after its first election.
                 nullable: true
                 type: boolean
+              collations:
+                additionalProperties:
+                  type: string
+                description: "The version of each collation that the primary uses: `libc`, and `icu:LOCALE`. A pod with another one does not start."
+                type: object
               conditions:
                 description: Ready, Progressing, Reconciling, Stalled, and others if they apply.
                 items:
@@ -2690,6 +2699,23 @@ spec:
                   - totalBytes
                   type: object
                 description: "The pods that copy a backup to their volume, by name: new instances, and that of a restore."
+                type: object
+              damage:
+                description: The files of the repository that no longer have their checksums.
+                nullable: true
+                properties:
+                  afterBackup:
+                    description: The operator takes a backup that is later than this one.
+                    type: string
+                  files:
+                    description: Segments of WAL, and files of backups as `LABEL/PATH`. If there are 1000, no older WAL counts as sound.
+                    items:
+                      type: string
+                    maxItems: 1000
+                    type: array
+                required:
+                - afterBackup
+                - files
                 type: object
               desiredInstances:
                 description: Number of instances that the spec asks for.

@@ -104,6 +104,20 @@ fn a_stopped_instance_is_not_rewound_while_its_volume_is_full() {
 }
 
 #[test]
+fn no_pod_is_ended_for_a_failure_that_the_next_one_would_meet() {
+    let cases: [Change; 3] = [|_| {}, ShardState::unlead, |shard| shard.member("a-0").has_taken_part = false];
+    for (change, lasts) in cases.into_iter().flat_map(|change| [(change, true), (change, false)]) {
+        let mut passes = Passes::new(shard(), |shard| {
+            shard.stop("a-0");
+            change(shard);
+        });
+        passes.shard.failing.extend(lasts.then(|| "a-0".to_owned()));
+        let has_ended = (1..60).any(|pass| matches!(passes.at(pass * 5).action, Some(Action::End { .. })));
+        assert_eq!(has_ended, !lasts);
+    }
+}
+
+#[test]
 fn a_standby_may_catch_up_for_days() {
     let mut passes = Passes::new(shard(), |shard| shard.detach("a-0"));
     for hour in 0..72 {

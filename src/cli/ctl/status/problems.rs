@@ -7,8 +7,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt;
 use multigres_crds::v1alpha1::{
     CERTIFICATE_EXPIRING, COLLATION_CHANGED, CONNECTIONS_FILLING, DEPENDS_ON_ONE_NODE, LONG_TRANSACTION,
-    PARAMETERS_OVERRIDDEN, PASSWORD_IS_HASH, READ_ONLY, READY, SHARED_GATEWAYS, STALLED, STANDBY_BEHIND,
-    SUBSCRIPTIONS_AT_RISK, VERSION_MISMATCH, VOLUME_FILLING, WRAPAROUND_RISK, condition,
+    PARAMETERS_OVERRIDDEN, PASSWORD_IS_HASH, POSTGRES_CRASHED, READ_ONLY, READY, SHARED_GATEWAYS, STALLED,
+    STANDBY_BEHIND, SUBSCRIPTIONS_AT_RISK, VERSION_MISMATCH, VOLUME_FILLING, WRAPAROUND_RISK, condition,
 };
 use serde::Serialize;
 
@@ -24,12 +24,13 @@ pub struct Problem {
 }
 
 /// Conditions of a cluster, with the statuses that mean a problem. The most important ones are first.
-const OF_CLUSTER: [(&str, &[&str]); 19] = [
+const OF_CLUSTER: [(&str, &[&str]); 20] = [
     (SHARED_GATEWAYS, &["True"]),
     (STALLED, &["True"]),
     (READY, &["False", "Unknown"]),
     ("TurndownBlocked", &["True"]),
     ("BackedUp", &["False"]),
+    (POSTGRES_CRASHED, &["True"]),
     (WRAPAROUND_RISK, &["True"]),
     (READ_ONLY, &["True"]),
     (CONNECTIONS_FILLING, &["True"]),

@@ -146,6 +146,7 @@ fn answer_with(changes: &serde_json::Value) -> Finding {
         "stored": {}, "kept_standbys": "", "includes_kept": true, "is_archiving": true, "is_primary": false,
         "is_paused": false, "is_open": true, "logical_slots": [], "failover_slots": [], "left_slots": [],
         "asynchronous_subscriptions": [], "has_tables": true, "awaits_standby": false, "is_taken_over": false,
+        "has_other_order": false,
         "commits_wait": false, "read_only_databases": [], "read_at_start": [],
     });
     json_patch::merge(&mut state, changes);
@@ -224,6 +225,7 @@ async fn a_primary_that_refuses_clients_serves_no_writes() {
             (None, "True"),
             (Some("awaits_standby"), "False"),
             (Some("is_taken_over"), "False"),
+            (Some("has_other_order"), "False"),
             (None, "True"),
         ] {
             let mut changes = json!({"is_primary": true});

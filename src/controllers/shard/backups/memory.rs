@@ -57,6 +57,8 @@ pub struct KnownBackups {
     repeated: Option<(String, usize)>,
     /// True once the existing MultigresBackups have been read.
     pub is_begun: bool,
+    /// True once the damage in the status is known.
+    pub has_read_status: bool,
     /// True from the first data of the shard until it has a backup from after its first election.
     pub is_new: bool,
     /// State of the WAL archive.

@@ -6,8 +6,8 @@ use kube::ResourceExt;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::schedule;
 use multigres_crds::v1alpha1::{
-    BackupStatus, BackupType, DrillResult, MultiShard, READY, RecoverableRange, RestoreRepository, Truth,
-    condition,
+    BackupStatus, BackupType, DrillResult, MultiShard, READY, RecoverableRange, RepositoryDamage,
+    RestoreRepository, Truth, condition,
 };
 use multigres_planner::Reason;
 use multigres_planner::backup::StoredBackup;
@@ -18,6 +18,7 @@ use multigres_planner::upkeep::repository::Found;
 use super::schedules::{schedules, time};
 use super::{archive, is_moving, kept, recorded, server, stranger};
 use crate::controllers::shard::Context;
+use crate::controllers::shard::instances::silence;
 use crate::controllers::shard::restore::drill;
 use crate::events::EventReason;
 use crate::metrics::ShardGauges;
@@ -35,6 +36,7 @@ pub struct BackupReport {
     pub has_election: bool,
     /// Their location. None while it is not that of the spec yet.
     pub repository: Option<RestoreRepository>,
+    pub damage: Option<RepositoryDamage>,
 }
 
 /// Publishes an Event when the condition reports a problem that has no Event of its own.
@@ -93,13 +95,15 @@ pub fn report(
     let was = |reason| said.as_ref().is_some_and(|said| said.reason == reason);
     let fills_up =
         found.as_ref().map_or(was(Reason::BackupVolumeFilling), |found| fills_up(shard, &found.survey, now));
+    let damage = cx.memory.backups.known(shard, |known| known.repository.damage.clone());
     let problem = match &found {
-        Some(found) => repository::problem(&found.survey, found.chain, is_leaving),
+        Some(found) => repository::damaged(&damage, &found.survey)
+            .or_else(|| repository::problem(&found.survey, found.chain, is_leaving)),
         None => said.clone().and_then(repository::recorded_problem),
     };
     let awaits_first = awaits_first(shard, cx, found.as_deref(), said.as_ref());
     let problem = problem.filter(|(reason, _)| !(awaits_first && *reason == Reason::CheckingRepository));
-    let problem = server::problem(shard, cx, state).or(problem);
+    let problem = silence::of_backups(shard, cx).or(server::problem(shard, cx, state)).or(problem);
     let size = found.as_ref().and_then(|found| found.survey.backups.last()).map_or(0, |newest| newest.size);
     let archive_fails = archive_failure.is_some();
     cx.memory.backups.publish(uid, ShardGauges { archive_fails, fills_up, ..gauges(shard, &status, size) });
@@ -131,6 +135,7 @@ pub fn report(
         awaits_first,
         has_election: found.is_some_and(|found| found.has_election()),
         status,
+        damage: damage.recorded(),
         repository: (!is_leaving).then(|| shard.spec.repository()),
     }
 }

@@ -271,6 +271,7 @@ impl TaskContext {
             mends: false,
             commits: found.survey.commits.clone(),
             recheck: Recheck::Expiry,
+            damage: self.cx.memory.backups.known(&self.shard, |known| known.repository.damage.clone()),
         };
         let again = timeout(OUTDATED, self.global.survey(&self.shard.spec, &order)).await;
         let is_same = again.ok().and_then(Result::ok).is_some_and(|(survey, _)| {

@@ -154,7 +154,11 @@ async fn follow_standbys(shard: &MultiShard, cx: &Context, state: &ShardState) -
         cx.objects.get(&key(pod)).is_some_and(|pod| pod.has_label(labels::SERVES_READS, "true"))
     };
     let current: BTreeSet<String> = state.pods.iter().map(|pod| pod.name.clone()).filter(serves).collect();
-    let chosen = cx.memory.with(shard, |known| known.clients.read_routes.choose(state, &current));
+    let chosen = cx.memory.with(shard, |known| {
+        let mut chosen = known.clients.read_routes.choose(state, &current);
+        chosen.retain(|pod| !known.inspection.has_other_order(pod));
+        chosen
+    });
     // New pods get the label first, so that the Service is not empty in between.
     for pod in chosen.difference(&current).chain(current.difference(&chosen)) {
         cx.applier.label_pod(&key(pod), labels::SERVES_READS, chosen.contains(pod).then_some("true")).await?;

@@ -28,8 +28,9 @@ pub fn current(mut answers: BTreeMap<String, Inspection>, roles: &Roles) -> BTre
 /// The problem of an instance that refuses clients, or does not replay or archive WAL.
 pub fn fault(pod: &str, answer: &Inspection) -> Option<Trouble> {
     if answer.is_primary && answer.awaits_standby {
-        let message =
-            format!("Pod {pod} has started again, and refuses clients until a standby has all of its WAL.");
+        let message = format!(
+            "Pod {pod} has started again or was cut off, and refuses clients until a standby has all of its WAL."
+        );
         return Some(Trouble::passing(Reason::NotServingWrites, message));
     }
     if answer.is_paused {

@@ -58,7 +58,12 @@ async fn announce(shard: &MultiShard, cx: &Context, vacancy: Option<&Vacancy>, t
         cx.memory.facts.update(shard.uid_str(), ShardFacts::count_failover);
         let hangs = commits::hung_primary(shard, cx).is_some();
         let why = if hangs { commits::HANGS.to_owned() } else { failure.to_string() };
-        let note = format!("The operator elects a primary in place of pod {primary}: {why}");
+        let former = if primary.is_empty() {
+            "one that is no longer registered".to_owned()
+        } else {
+            format!("pod {primary}")
+        };
+        let note = format!("The operator elects a primary in place of {former}: {why}");
         tracing::info!(note, "took a step");
         cx.events.once(shard, EventReason::FailoverTriggered, note).await;
     }

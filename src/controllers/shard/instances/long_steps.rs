@@ -14,6 +14,7 @@ use multigres_planner::shard::{Pod, ShardState, Work};
 use multigres_planner::{Moment, Reason};
 use tokio::time::timeout;
 
+use super::ends;
 use crate::controllers::child::topology;
 use crate::controllers::child::upgrade;
 use crate::controllers::shard::Context;
@@ -78,6 +79,9 @@ pub fn follow(shard: &MultiShard, cx: &Context, state: &ShardState) -> Option<(R
 async fn read(shard: MultiShard, cx: Context, pod: Pod, member: PoolerState) {
     let log = log(&shard, &cx, &pod.name).await;
     let (step, failure) = (log.as_deref().and_then(work::step), log.as_deref().and_then(work::unrewindable));
+    if let Some(end) = log.as_deref().and_then(work::end) {
+        ends::note(&shard, &cx, &pod.name, end).await;
+    }
     let recovers = step.is_none() && member.stopped && refuses_logins(&shard, &cx, &member).await;
     let news = cx.memory.with(&shard, |known| {
         let (reading, now) = (known.instances.logs.get_mut(&pod.uid)?, cx.clock.moment());

@@ -1,25 +1,16 @@
-//! Notices at once that the primary of a shard has changed or failed.
+//! Notices at once that the primary of a shard has changed.
 
-use std::net::SocketAddr;
-
-use kube::runtime::reflector::ObjectRef;
-use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::Roles;
-use tokio_util::task::AbortOnDropHandle;
 
-use crate::build::ports::POOLER_GRPC;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
-use crate::observe::ObjectKey;
 
 /// The last known primary of a shard.
 #[derive(Default)]
 pub struct Primary {
     /// Its pod and its term.
     known: Option<(String, Option<i64>)>,
-    /// The address that is probed, and the task that does so.
-    probe: Option<(SocketAddr, AbortOnDropHandle<()>)>,
 }
 
 impl Primary {
@@ -35,10 +26,9 @@ impl Primary {
     }
 }
 
-/// Watches the primary of a shard, and publishes an Event if it has changed.
+/// Publishes an Event if the primary of a shard has changed.
 pub async fn watch(shard: &MultiShard, cx: &Context, roles: &Roles) {
     let Some(primary) = &roles.primary else { return };
-    probe(cx, shard, primary);
     let recorded = shard.status.as_ref().and_then(|status| status.primary.as_deref());
     if let Some(former) =
         cx.memory.with(shard, |known| known.instances.primary.replace(recorded, primary, roles.term))
@@ -46,27 +36,6 @@ pub async fn watch(shard: &MultiShard, cx: &Context, roles: &Roles) {
         let note = format!("Pod {primary} became the primary; before, it was {former}");
         cx.events.of_pod(shard, primary, EventReason::PrimaryChanged, note).await;
     }
-}
-
-/// Triggers a pass as soon as a pod accepts no connection. No watch reports a lost node for most of a minute.
-fn probe(cx: &Context, shard: &MultiShard, pod: &str) {
-    let ip =
-        cx.objects.get(&ObjectKey::new("Pod", shard.namespace_str(), pod)).and_then(|pod| pod.instance?.ip);
-    let Some(address) = ip.zip(u16::try_from(POOLER_GRPC).ok()).map(SocketAddr::from) else { return };
-    let (topology, waker, object) =
-        (cx.topology.clone(), cx.stores.shards.waker.clone(), ObjectRef::from_obj(shard));
-    let watch = async move {
-        topology.consensus.until_unreachable(address).await;
-        waker.wake(object);
-    };
-    cx.memory.with(shard, |known| {
-        known.instances.primary.probe.take_if(|(probed, task)| *probed != address || task.is_finished());
-        known
-            .instances
-            .primary
-            .probe
-            .get_or_insert_with(|| (address, AbortOnDropHandle::new(tokio::spawn(watch))));
-    });
 }
 
 #[cfg(test)]

@@ -26,6 +26,17 @@ pub fn failed_check(shard: &MultiShard, pods: &[(ObjectKey, Observed)], roles: &
             Reason::ImageUnsuitable,
             format!("Image {image} of pod {pod} cannot be used: {why}. Use another image."),
         ),
+        FailedCheck::Order { image, why } => {
+            // The tag may have moved.
+            let primary = pods.iter().find(|(key, _)| roles.primary.as_deref() == Some(&key.name));
+            let former = primary.and_then(|(_, pod)| pod.instance.as_ref()?.image_id.clone());
+            let message = format!(
+                "Image {image} of pod {pod} cannot be used: {why}. Return to {}, or set acceptCollationChange: true for the \
+                 database. Clients then wait while its indexes are rebuilt.",
+                former.as_deref().unwrap_or("the former image")
+            );
+            Trouble::lasting(Reason::ImageUnsuitable, message)
+        }
         FailedCheck::Copy { why } => {
             Trouble::lasting(Reason::CopyFailed, format!("Pod {pod} does not start: {why}."))
         }

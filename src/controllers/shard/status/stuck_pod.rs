@@ -16,7 +16,7 @@ fn advice(key: &ObjectKey, placement: &PodPlacement, now: Timestamp) -> Option<S
     let (pod, node) = (&key.name, placement.node.as_ref()?);
     placement.is_overdue(now).then(|| {
         format!(
-            "pod {pod} does not terminate: its node {node} seems to be down. If the node is gone for good, taint it with \
+            "pod {pod} does not terminate: its node {node} has not confirmed its end. If the node is gone for good, taint it with \
              node.kubernetes.io/out-of-service=nodeshutdown:NoExecute, and the pod is replaced"
         )
     })

@@ -14,7 +14,7 @@ use crate::soak;
 
 /// Each round has a seed of its own, so `SEED` and `REPEATS=1` repeat any of them. Odd ones have a bulk load.
 pub async fn combined_faults_lose_no_write(bench: &mut Bench) -> anyhow::Result<()> {
-    let clients = Trial::begin(bench, "clients start").await?.clients().await?;
+    let clients = Trial::begin(bench, "clients start").await?.clients_and_readers().await?;
     for seed in (soak::first_seed()..).take(soak::rounds(3)) {
         let steps = random_faults(seed, seed % 2 == 1)?;
         let round = format!("SEED={seed}: {steps:?}");
@@ -24,6 +24,7 @@ pub async fn combined_faults_lose_no_write(bench: &mut Bench) -> anyhow::Result<
         trial.end_after(&steps).await.with_context(|| round.clone())?;
         let steady = clients.until_steady(&PATIENT).await;
         report_pauses(&bench.report, &clients, began);
+        bench.report.note(&format!("{:?}", clients.direct_reads()));
         let anomalies = clients.anomalies().await?;
         ensure!(anomalies.is_empty(), "{round}: {anomalies:?}");
         steady.context(round)?;

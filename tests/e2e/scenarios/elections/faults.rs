@@ -4,6 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
+use futures::future::try_join_all;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod};
 use kube::{Api, ResourceExt};
 use multigres_operator::build::ports::{PGCTLD_HTTP, POOLER_HTTP};
@@ -11,9 +12,10 @@ use testbed::Node;
 use tokio::time::{sleep, timeout};
 
 use crate::bench::Bench;
-use crate::cluster::{Cluster, PATIENCE, Seen, patiently};
+use crate::cluster::{Cluster, PATIENCE, POSTGRES, Seen, patiently};
 use crate::episode::Episode;
 use crate::history::Clients;
+use crate::journal::Gateway;
 use crate::scenarios::failover::{pause, set_paused};
 use crate::scenarios::handover::request;
 use crate::scenarios::volumes::data_claim;
@@ -133,6 +135,20 @@ impl<'a> Trial<'a> {
     pub async fn clients(&self) -> anyhow::Result<Clients> {
         let gateways = vec![self.cluster.journal.gateway(); HASTY.len() + PATIENT.len()];
         Clients::with_patient(gateways, &PATIENT).await
+    }
+
+    /// The same with further clients, which read from each instance as through `uri_direct`.
+    pub async fn clients_and_readers(&self) -> anyhow::Result<Clients> {
+        let mut clients = self.clients().await?;
+        clients.read_directly(try_join_all(VOTERS.map(|voter| self.login_at(voter))).await?);
+        Ok(clients)
+    }
+
+    /// The superuser's login at an instance. It comes from the node, which still reaches a pod that no other pod does.
+    pub async fn login_at(&self, voter: Voter) -> anyhow::Result<Gateway> {
+        let port =
+            self.node.forward_service(self.cluster.manifest.namespace, self.pod(voter), POSTGRES).await?;
+        Ok(self.cluster.journal.gateway().at(port))
     }
 
     pub async fn run(&self, steps: &[Step]) -> anyhow::Result<()> {

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use kube::ResourceExt;
 use multigres_crds::defaults;
 use serde_json::json;
 use testbed::pki::Authority;
@@ -185,7 +186,16 @@ async fn online(
             logins.push(cluster.journal.gateway().at(worker.forward(service)?));
         }
     }
-    let clients = Clients::start(logins).await?;
+    let mut readers = Vec::new();
+    for pod in &seen.pods {
+        // A client on its node still reaches an instance that is cut off.
+        let service =
+            SocketAddr::new(bench.node.service_address(NAMESPACE, &pod.name_any()).await?, POSTGRES);
+        let worker = worker_of(&bench.node, pod)?;
+        readers.push(cluster.journal.gateway().at(bench.node.workers_mut()[worker].forward(service)?));
+    }
+    let mut clients = Clients::start(logins).await?;
+    clients.read_directly(readers);
     clients.until_steady(&CLIENTS).await?;
     Ok((cluster, clients))
 }

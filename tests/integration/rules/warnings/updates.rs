@@ -57,7 +57,7 @@ pub const CHANGED: &[Warned] = &[
     (
         "W38",
         |c| *images(c) = json!({"postgres": "postgres:17.7-bookworm"}),
-        "may sort text differently; run REINDEX DATABASE after the rollout",
+        "may sort text differently; the rollout then needs acceptCollationChange: true",
         |c| *images(c) = json!({"postgres": "postgres:17.7-trixie"}),
     ),
     (

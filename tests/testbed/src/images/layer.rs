@@ -99,18 +99,28 @@ pub fn debian(base: &Debian) -> anyhow::Result<Layer> {
 
 /// A copy of the pgBackRest of a Debian, in which version 2.5x is 2.9x. Both sides of a connection compare that text.
 pub fn other_pgbackrest(base: &Debian) -> anyhow::Result<PathBuf> {
+    let is_version = |text: &[u8]| matches!(text, [b'2', b'.', b'5', b'0'..=b'9', b'.', b'0'..=b'9', ..]);
+    other_version(base, "pgbackrest", is_version)
+}
+
+/// A copy of the C library of a Debian, in which version 2.4x is 2.9x. The versions of its symbols stay.
+pub fn other_libc(base: &Debian) -> anyhow::Result<PathBuf> {
+    other_version(base, "libc.so.6", |text| matches!(text, [b'2', b'.', b'4', b'0'..=b'9', 0, ..]))
+}
+
+/// A copy of a program, with a 9 as the third character of each version that no underscore precedes.
+fn other_version(base: &Debian, name: &str, is_version: fn(&[u8]) -> bool) -> anyhow::Result<PathBuf> {
     let layer = debian(base)?;
-    let path =
-        cache::directory()?.join("layers").join(format!("pgbackrest-{}", layer.digest)).join("pgbackrest");
-    cache::make(&path, "another version of pgBackRest", |unfinished| {
+    let path = cache::directory()?.join("layers").join(format!("{name}-{}", layer.digest)).join(name);
+    cache::make(&path, &format!("another version of {name}"), |unfinished| {
         let (mut archive, mut program) = (tar::Archive::new(&layer.tar), Vec::new());
         let mut entries = archive.entries_with_seek()?.flatten();
-        let found = entries.find(|entry| entry.path().is_ok_and(|path| path.ends_with("usr/bin/pgbackrest")));
-        io::copy(&mut found.context("the image has no pgBackRest")?, &mut program)?;
-        let is_version = |text: &[u8]| matches!(text, [b'2', b'.', b'5', b'0'..=b'9', b'.', b'0'..=b'9']);
+        let found =
+            entries.find(|entry| entry.size() > 0 && entry.path().is_ok_and(|path| path.ends_with(name)));
+        io::copy(&mut found.with_context(|| format!("the image has no {name}"))?, &mut program)?;
         let places: Vec<usize> =
-            (0..program.len() - 6).filter(|at| is_version(&program[*at..at + 6])).collect();
-        anyhow::ensure!(!places.is_empty(), "pgBackRest has no version 2.5x");
+            (1..program.len()).filter(|&at| program[at - 1] != b'_' && is_version(&program[at..])).collect();
+        anyhow::ensure!(!places.is_empty(), "{name} has none of the expected versions");
         for at in places {
             program[at + 2] = b'9';
         }

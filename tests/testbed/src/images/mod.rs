@@ -42,6 +42,8 @@ enum Source {
     Binary(PathBuf),
     /// The pgBackRest of a Debian, with another version number.
     OtherPgBackRest(&'static Debian),
+    /// The same for its C library.
+    OtherLibc(&'static Debian),
 }
 
 /// Settings of an image's containers: `config` in the OCI image specification.
@@ -96,6 +98,14 @@ impl Image {
         Self::pgctld()
             .tagged("other-pgbackrest")
             .with(Source::OtherPgBackRest(&layer::PGCTLD), "usr/bin/pgbackrest")
+    }
+
+    /// [`Self::pgctld`] as after a new release of Debian: its C library has another version, and sorts text in another order.
+    pub fn pgctld_with_other_libc() -> Self {
+        let is_arm = cfg!(target_arch = "aarch64");
+        let path =
+            if is_arm { "usr/lib/aarch64-linux-gnu/libc.so.6" } else { "usr/lib/x86_64-linux-gnu/libc.so.6" };
+        Self::pgctld().with_other_order_of_text().with(Source::OtherLibc(&layer::PGCTLD), path)
     }
 
     /// `localhost/multigres/versitygw:v1.8.0`, which serves S3 buckets from a directory.
@@ -307,6 +317,7 @@ impl Source {
             Self::Package(path) => Ok(path.into()),
             Self::Binary(path) => Ok(path.clone()),
             Self::OtherPgBackRest(base) => layer::other_pgbackrest(base),
+            Self::OtherLibc(base) => layer::other_libc(base),
         }
     }
 

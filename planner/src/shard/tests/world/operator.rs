@@ -98,6 +98,7 @@ impl World {
                 .map(|slot| (name(*slot), String::new()))
                 .collect(),
             full_volumes: BTreeSet::new(),
+            failing: BTreeSet::new(),
             new_root: NewRoot::default(),
         };
         OMITTED.get().inspect(|omit| omit(&mut shard));

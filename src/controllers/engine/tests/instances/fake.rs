@@ -103,7 +103,7 @@ impl Consensus for Instances {
         Ok(Some(order.to.clone()))
     }
 
-    async fn until_unreachable(&self, _: SocketAddr) {
+    async fn until_unreachable(&self, _: SocketAddr, _: std::time::Duration) {
         self.unreachable.notified().await;
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::Read;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
@@ -10,7 +10,14 @@ use sha1::{Digest, Sha1};
 
 use crate::repository::{Repository, succeeded};
 use crate::system::in_parallel;
-use crate::system::programs::Run;
+use crate::system::programs::{Ended, Run, code, content, in_memory};
+
+pub const MANIFEST: &str = "backup.manifest";
+
+/// A file has other content than was written.
+#[derive(Debug, thiserror::Error)]
+#[error("a file is damaged")]
+pub struct Mismatch;
 
 /// A line of the manifest.
 #[derive(Deserialize)]
@@ -31,30 +38,44 @@ struct File {
 }
 
 /// The offset, the size and the checksum of a part of a stored file.
-type Part = (u64, u64, String);
+pub type Part = (u64, u64, String);
 
 /// Fails unless each file is sound.
 pub fn check(repository: &Repository, label: &str) -> Result<()> {
-    let get = |path: &str| {
-        repository.command(&[
-            "--log-level-console=off",
-            "repo-get",
-            &format!("backup/multigres/{label}/{path}"),
-        ])
-    };
-    let [manifest, copy] =
-        ["backup.manifest", "backup.manifest.copy"].map(|name| succeeded(get(name).ended()?));
-    let manifest = manifest?;
-    ensure!(manifest.output == copy?.output, "the manifest differs from its copy");
-    let stored: Vec<_> = stored_files(&manifest.text())?.into_iter().collect();
+    let stored: Vec<_> = list(repository, label)?.into_iter().collect();
     ensure!(!stored.is_empty(), "the manifest has no files");
-    let check_one = |(path, parts): &(String, Vec<Part>)| {
-        let mut reader = get(path).stdout(Stdio::piped()).start()?;
-        let is_sound = reader.stdout.take().is_some_and(|output| has_parts(output, parts).unwrap_or(false));
-        ensure!(reader.wait()?.success() && is_sound, "{path} is damaged");
-        Ok(())
-    };
-    in_parallel(&stored, check_one).map(drop)
+    in_parallel(&stored, |(path, parts)| check_file(repository, label, path, parts)).map(drop)
+}
+
+/// The files that a backup has stored itself.
+pub fn list(repository: &Repository, label: &str) -> Result<BTreeMap<String, Vec<Part>>> {
+    let [manifest, copy] =
+        [MANIFEST, "backup.manifest.copy"].map(|name| succeeded(get(repository, label, name, &[]).ended()?));
+    let manifest = manifest?;
+    ensure!(manifest.output == copy?.output, Mismatch);
+    stored_files(&manifest.text()).context(Mismatch)
+}
+
+/// Reads one of these files. The manifest has the checksums of its encrypted form.
+pub fn check_file(repository: &Repository, label: &str, path: &str, parts: &[Part]) -> Result<()> {
+    let errors = in_memory()?;
+    let mut reader = get(repository, label, path, &["--raw"])
+        .stdout(Stdio::piped())
+        .stderr(errors.try_clone()?)
+        .start()?;
+    let mut output = reader.stdout.take().context("pgBackRest has no output")?;
+    let has_all = has_parts(&mut output, parts)?;
+    std::io::copy(&mut output, &mut std::io::sink())?;
+    succeeded(Ended { code: code(reader.wait()?), output: Vec::new(), errors: content(errors)? })?;
+    ensure!(has_all, Mismatch);
+    Ok(())
+}
+
+fn get(repository: &Repository, label: &str, path: &str, options: &[&str]) -> Command {
+    let path = format!("backup/multigres/{label}/{path}");
+    repository.command(
+        &[options, &["--log-level-console=off", "--log-level-stderr=error", "repo-get", &path]].concat(),
+    )
 }
 
 /// The files of a backup in the repository, each with its parts in their order.
@@ -77,7 +98,8 @@ fn stored_files(manifest: &str) -> Result<BTreeMap<String, Vec<Part>>> {
     {
         let (name, fields) = line.split_at(line.rfind("={").context("a line of the manifest has no fields")?);
         let file: File = serde_json::from_str(&fields[1..])?;
-        if file.reference.is_some() || file.size == 0 {
+        // A copy of archived WAL has only the checksum of its unpacked content.
+        if file.reference.is_some() || file.size == 0 || name.starts_with("pg_data/pg_wal/") {
             continue;
         }
         let path = match (file.bni, file.bim) {
@@ -85,7 +107,12 @@ fn stored_files(manifest: &str) -> Result<BTreeMap<String, Vec<Part>>> {
             (None, Some(_)) => format!("{name}.pgbi"),
             (None, None) => format!("{name}{suffix}"),
         };
-        let checksum = file.rck.or(file.checksum).context("a file has no checksum")?;
+        // Before version 2.44, pgBackRest has kept no checksum of a packed file either.
+        let Some(checksum) =
+            file.rck.or(file.checksum.filter(|_| file.repo_size.is_none_or(|size| size == file.size)))
+        else {
+            continue;
+        };
         stored.entry(path).or_default().push((
             file.bno.unwrap_or(0),
             file.repo_size.unwrap_or(file.size),
