@@ -9,7 +9,7 @@ use multigres_webhooks::report::shorten;
 use tokio::time::timeout;
 
 use super::memory::KnownBackups;
-use super::{access, is_moving, lost_volume, pooler, server};
+use super::{access, is_moving, lacks_election, lost_volume, pooler, server};
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::topology::{Access, PoolerId, Recheck, Roles, SurveyOrder};
@@ -68,13 +68,17 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
         match survey {
             Ok(Ok((survey, coverage))) => {
                 let found = Found::new(survey, occasion, cx.clock.moment());
+                // Clients wait for that backup.
+                let is_new = lacks_election(&shard, &found);
                 cx.memory.backups.known(&shard, |known| {
                     known.repository.end(found);
                     known.coverage = coverage;
                 });
                 drop(running);
                 cx.stores.shards.waker.wake(reference);
-                reread(&shard, &cx, &global, &order.primary).await;
+                if !is_new {
+                    reread(&shard, &cx, &global, &order.primary).await;
+                }
             }
             Ok(Err(error)) => tracing::info!(shard = reference.name, %error, "the repository is not known"),
             Err(_) => tracing::warn!(shard = reference.name, "the repository does not answer"),
