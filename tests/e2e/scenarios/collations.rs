@@ -37,11 +37,9 @@ pub async fn no_instance_serves_another_order_of_text(bench: &mut Bench) -> anyh
     cluster.report.note(message);
     let replaced = untouched(&before, &seen, false);
     ensure!(message.contains("acceptCollationChange") && replaced.len() == 1, "{replaced:?}: {message}");
-    ensure!(
-        seen.shard_status().collations.keys().eq(["icu:de", "libc"]),
-        "{:?}",
-        seen.shard_status().collations
-    );
+    cluster
+        .until("ICU is known too", |seen| seen.shard_status().collations.keys().eq(["icu:de", "libc"]))
+        .await?;
     cluster.advance(100).await?;
 
     // Each instance that admits a client must find all words, at any time of the rollout.

@@ -10,6 +10,7 @@ use kube::ResourceExt;
 use kube::api::{DeleteParams, ListParams, ObjectMeta, PostParams};
 use kube::runtime::wait::await_condition;
 use multigres_crds::v1alpha1::{MultiShard, MultigresBackup, RestoreFrom};
+use multigres_operator::build::Environment;
 use multigres_operator::build::repository::Repository;
 use multigres_operator::build::{DATA, restore};
 use rand::rngs::StdRng;
@@ -24,7 +25,7 @@ use super::failover::{another_primary, pause, primary, set_paused};
 use super::repository::{alone, copy_of, in_a_bucket};
 use super::restore::{archive, until_true};
 use super::upgrade::pods;
-use crate::bench::Bench;
+use crate::bench::{Bench, OPERATOR_IMAGE};
 use crate::buckets::{BUCKET, SECRET_KEY, restart_server, write_keys};
 use crate::cluster::{Cluster, PATIENCE, Seen, patiently};
 use crate::soak;
@@ -376,7 +377,7 @@ fn restoring_pod(shard: &MultiShard, target: Option<Timestamp>) -> anyhow::Resul
         shard,
         &from,
         &Repository::of(&shard.spec),
-        &multigres_operator::build::Environment::default(),
+        &Environment { agent_image: OPERATOR_IMAGE.to_owned(), ..Environment::default() },
     );
     let job = manifests.into_iter().find(|manifest| manifest.resource.kind == "Job").context("no Job")?;
     let job: Job = serde_json::from_value(job.into_body())?;
