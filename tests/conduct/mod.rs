@@ -183,6 +183,15 @@ fn a_terminating_namespace_causes_no_warning() {
     assert!(warnings.is_empty(), "{warnings:#?}");
 }
 
+#[test]
+#[ignore = "reads what the other tests left: run by make test"]
+fn only_files_that_a_test_has_overwritten_count_as_damaged() {
+    let events = REQUESTS.iter().filter(|entry| entry.request["reason"] == "RepositoryDamaged");
+    let mut shards: BTreeSet<_> = events.filter_map(|event| event.request["regarding"]["name"].as_str()).collect();
+    shards.retain(|shard| !["damaged-", "drilled-"].iter().any(|cluster| shard.starts_with(cluster)));
+    assert!(shards.is_empty(), "{shards:#?}");
+}
+
 /// True for a request with text for users: an Event or a status.
 fn is_for_users(entry: &AuditEntry) -> bool {
     !entry.request.is_null() && entry.resource != "secrets"

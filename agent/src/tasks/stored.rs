@@ -1,7 +1,7 @@
 //! Compares the files that a backup has stored itself with the checksums of its manifest.
 
 use std::collections::BTreeMap;
-use std::io::Read;
+use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
@@ -13,6 +13,8 @@ use crate::system::in_parallel;
 use crate::system::programs::{Ended, Run, code, content, in_memory};
 
 pub const MANIFEST: &str = "backup.manifest";
+/// The beginning of a warning about its settings, which pgBackRest writes before a file at any log level.
+const WARNING: &[u8] = b"P00   WARN: ";
 
 /// A file has other content than was written.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +65,10 @@ pub fn check_file(repository: &Repository, label: &str, path: &str, parts: &[Par
         .stdout(Stdio::piped())
         .stderr(errors.try_clone()?)
         .start()?;
-    let mut output = reader.stdout.take().context("pgBackRest has no output")?;
+    let mut output = BufReader::new(reader.stdout.take().context("pgBackRest has no output")?);
+    while output.fill_buf()?.starts_with(WARNING) {
+        output.skip_until(b'\n')?;
+    }
     let has_all = has_parts(&mut output, parts)?;
     std::io::copy(&mut output, &mut std::io::sink())?;
     succeeded(Ended { code: code(reader.wait()?), output: Vec::new(), errors: content(errors)? })?;

@@ -35,9 +35,9 @@ list() {
     echo '}'
 }
 
-case $* in *repo-get*) exec cat "repo/$last" ;; esac
 echo 'P00   WARN: configuration file contains invalid option'
 case $* in
+*repo-get*) cat "repo/$last" ;;
 *' info') index ;;
 *repo-ls) list . 1 ;;
 *--recurse*repo-ls*) list "$last" 9 ;;
