@@ -37,9 +37,9 @@ const NAMED: usize = 10;
 pub struct Probe {
     address: SocketAddr,
     node: String,
-    /// The task that triggers a pass once it accepts no connection, with its interval.
+    /// The task that waits until it accepts no connection, with its interval.
     alarm: Option<(Duration, AbortOnDropHandle<()>)>,
-    /// The task that waits for its answer.
+    /// The task that waits for its answer, once a pass has missed it.
     follower: Option<AbortOnDropHandle<()>>,
     /// The other pods of the cluster on its node that do not answer. The server of this shard's backups has true.
     neighbors: BTreeMap<String, bool>,
@@ -74,33 +74,32 @@ pub fn watch(shard: &MultiShard, cx: &Context, state: &ShardState, pods: &[(Obje
                 told: None,
             };
             let probe = probes.entry(pod.clone()).or_insert_with(new);
+            let follows = || follow(shard.clone(), cx.clone(), pod.clone(), member.id.clone(), probe.node.clone());
             if state.roles.is_silent(&pod) {
                 probe.follower.take_if(|task| task.is_finished());
-                let task = || {
-                    tokio::spawn(follow(
-                        shard.clone(),
-                        cx.clone(),
-                        pod,
-                        member.id.clone(),
-                        probe.node.clone(),
-                    ))
-                };
-                probe.follower.get_or_insert_with(|| AbortOnDropHandle::new(task()));
+                probe.follower.get_or_insert_with(|| AbortOnDropHandle::new(tokio::spawn(follows())));
             } else if member.role.is_some() {
                 let interval = INTERVALS[usize::from(state.roles.primary.as_ref() != Some(&pod))];
                 probe.alarm.take_if(|(used, task)| *used != interval || task.is_finished());
-                probe.alarm.get_or_insert_with(|| (interval, alarm(shard, cx, address, interval)));
+                probe.alarm.get_or_insert_with(|| (interval, alarm(shard, cx, (address, interval), follows())));
             }
         }
     });
 }
 
-fn alarm(shard: &MultiShard, cx: &Context, address: SocketAddr, interval: Duration) -> AbortOnDropHandle<()> {
+/// Triggers a pass as soon as a pooler accepts no connection, and follows it without waiting for that pass.
+fn alarm(
+    shard: &MultiShard,
+    cx: &Context,
+    (address, interval): (SocketAddr, Duration),
+    follower: impl Future<Output = ()> + Send + 'static,
+) -> AbortOnDropHandle<()> {
     let (topology, waker, object) =
         (cx.topology.clone(), cx.stores.shards.waker.clone(), ObjectRef::from_obj(shard));
     AbortOnDropHandle::new(tokio::spawn(async move {
         topology.consensus.until_unreachable(address, interval).await;
         waker.wake(object);
+        follower.await;
     }))
 }
 

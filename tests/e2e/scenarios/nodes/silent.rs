@@ -36,8 +36,9 @@ pub async fn a_dead_node_is_named(bench: &mut Bench) -> anyhow::Result<()> {
         bench.node.bring_back(victim).await?;
         operator_is_scaled(&bench.node).await?;
     }
+    cluster.ready().await?;
     bench.exits.excuse();
-    cluster.ready().await.map(drop)
+    Ok(())
 }
 
 /// A client on the primary's worker goes on reading. Between the nodes alone, only the operator can tell that primary.
