@@ -2358,6 +2358,15 @@ spec:
                                   maxProperties: 64
                                   type: object
                               type: object
+                            dataVersion:
+                              description: |-
+                                Raise it to replace the data under the same name: by `restoreFrom`, or by a copy in a later major version of
+                                PostgreSQL. Set it back to return to the former data. Default: 1.
+                              format: int32
+                              maximum: 999999.0
+                              minimum: 1.0
+                              nullable: true
+                              type: integer
                             directAccess:
                               description: "Direct connections to a database with `connection: Gateway`: for dumps, replication and bulk loads."
                               nullable: true
@@ -2841,6 +2850,13 @@ spec:
                               format: int32
                               maximum: 100.0
                               minimum: 1.0
+                              nullable: true
+                              type: integer
+                            keptDataVersions:
+                              description: "Number of replaced data versions that stay, without pods. Older ones are removed. Default: 1."
+                              format: int32
+                              maximum: 10.0
+                              minimum: 0.0
                               nullable: true
                               type: integer
                             passwordSecretRef:
@@ -4971,7 +4987,7 @@ spec:
                                   type: object
                               type: object
                             restoreFrom:
-                              description: The backup from which the database is restored. Ignored once the database has data.
+                              description: The backup from which a new database or a new `dataVersion` is restored.
                               nullable: true
                               properties:
                                 cluster:
@@ -4982,6 +4998,13 @@ spec:
                                   minLength: 1
                                   nullable: true
                                   type: string
+                                dataVersion:
+                                  description: "The `dataVersion` of the source. Default: the one that serves."
+                                  format: int32
+                                  maximum: 999999.0
+                                  minimum: 1.0
+                                  nullable: true
+                                  type: integer
                                 database:
                                   description: "Name of the source database. Default: that of the new database."
                                   maxLength: 63
@@ -6757,6 +6780,10 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              hibernated:
+                description: While true, the cluster runs no pod, and keeps its data. Other changes wait until it wakes.
+                nullable: true
+                type: boolean
               imagePullPolicy:
                 description: "Image pull policy of all containers. Default: that of Kubernetes."
                 enum:
@@ -7913,6 +7940,34 @@ spec:
                           maxItems: 100
                           type: array
                       type: object
+                    dataVersions:
+                      description: The versions of the data, once there are several or one is restored. Of the former ones, the last replaced is first.
+                      items:
+                        description: A version of the data of a database.
+                        properties:
+                          image:
+                            description: Its image of PostgreSQL.
+                            type: string
+                          number:
+                            description: Its `dataVersion`.
+                            format: int32
+                            type: integer
+                          origin:
+                            description: The backup from which it was restored, and the time of the last commit in it.
+                            nullable: true
+                            type: string
+                          standing:
+                            description: "`Next` while it is built, and `Former` once it is replaced. Absent while it serves."
+                            enum:
+                            - Next
+                            - Former
+                            nullable: true
+                            type: string
+                        required:
+                        - image
+                        - number
+                        type: object
+                      type: array
                     desiredInstances:
                       description: Number of instances that the spec asks for, over all shards.
                       format: int32
@@ -7924,6 +7979,11 @@ spec:
                         type: string
                       maxItems: 100
                       type: array
+                    highestDataVersion:
+                      description: The highest `dataVersion` so far. New data needs a higher one.
+                      format: int32
+                      nullable: true
+                      type: integer
                     import:
                       description: Progress of `importFrom`.
                       nullable: true
@@ -9130,6 +9190,9 @@ spec:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
                     type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -10243,6 +10306,9 @@ spec:
                   assignedUserIds:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
+                    type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
                     type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
@@ -11376,6 +11442,9 @@ spec:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
                     type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -11709,6 +11778,13 @@ spec:
                 description: The only shard that the orchestrators manage. Absent for those of the cluster's own topology root.
                 nullable: true
                 properties:
+                  dataVersion:
+                    description: "The `dataVersion` of the database. Default: 1."
+                    format: int32
+                    maximum: 999999.0
+                    minimum: 2.0
+                    nullable: true
+                    type: integer
                   database:
                     description: Name of the database.
                     maxLength: 63
@@ -12631,6 +12707,9 @@ spec:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
                     type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -12994,6 +13073,13 @@ spec:
                 description: The only shard that the gateway serves. Absent for the gateway of the cluster's own topology root.
                 nullable: true
                 properties:
+                  dataVersion:
+                    description: "The `dataVersion` of the database. Default: 1."
+                    format: int32
+                    maximum: 999999.0
+                    minimum: 2.0
+                    nullable: true
+                    type: integer
                   database:
                     description: Name of the database.
                     maxLength: 63
@@ -13566,6 +13652,13 @@ spec:
                     maxProperties: 64
                     type: object
                 type: object
+              dataVersion:
+                description: "The `dataVersion` of the database. Default: 1."
+                format: int32
+                maximum: 999999.0
+                minimum: 2.0
+                nullable: true
+                type: integer
               database:
                 description: Name of the database.
                 maxLength: 63
@@ -13600,6 +13693,13 @@ spec:
                       that shard itself.
                     nullable: true
                     properties:
+                      dataVersion:
+                        description: "The `dataVersion` of the database. Default: 1."
+                        format: int32
+                        maximum: 999999.0
+                        minimum: 2.0
+                        nullable: true
+                        type: integer
                       database:
                         description: Name of the database.
                         maxLength: 63
@@ -14307,6 +14407,9 @@ spec:
                   assignedUserIds:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
+                    type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
                     type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
@@ -15402,6 +15505,13 @@ spec:
                     minLength: 1
                     nullable: true
                     type: string
+                  dataVersion:
+                    description: "The `dataVersion` of the source. Default: the one that serves."
+                    format: int32
+                    maximum: 999999.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                   database:
                     description: "Name of the source database. Default: that of the new database."
                     maxLength: 63
@@ -15591,6 +15701,13 @@ spec:
                 x-kubernetes-validations:
                 - message: shard cannot be changed
                   rule: self == oldSelf
+              standing:
+                description: "`Next`: the shard gets its data, but no clients. `Former`: it is replaced, and runs no pod. Absent while it serves."
+                enum:
+                - Next
+                - Former
+                nullable: true
+                type: string
               switchover:
                 description: A requested switchover.
                 nullable: true
@@ -15895,6 +16012,10 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              fence:
+                description: The schema with which an upgrade may have made the database read-only. The operator drops it if the shard serves again.
+                nullable: true
+                type: string
               firstStandbys:
                 description: Progress from a single instance to several.
                 nullable: true
@@ -16305,6 +16426,10 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              servingMark:
+                description: The place in a bucket that names this data version as the one that serves. Empty once it was replaced.
+                nullable: true
+                type: string
               servingWrites:
                 description: "`True` only if the shard has a primary that serves writes."
                 enum:

@@ -133,6 +133,10 @@ pub enum EventReason {
     BackupsExpired,
     /// The retention could not remove backups.
     BackupsNotExpired,
+    /// Another `dataVersion` of a database serves its clients.
+    DataReplaced,
+    /// A primary stops, although its last commits may not be archived. They stay on its volumes.
+    LastCommitsNotArchived,
     /// The data of a new database was restored from a backup.
     Restored,
     /// A restore test of the newest backup has passed.

@@ -14,6 +14,7 @@ mod settings;
 mod slots;
 #[cfg(test)]
 pub(crate) mod tests;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::rc::Rc;
@@ -189,11 +190,13 @@ impl ImpactCalculator {
 
     /// All consequences, the most disruptive first.
     fn all(&self, changes: Changes, old: &MultigresCluster, new: &MultigresCluster) -> BTreeSet<Line> {
-        let Changes { before, after, served } = changes;
+        let Changes { mut before, mut after, served } = changes;
+        let exchanges = versions::exchanged(&mut before, &mut after, old, new);
         let (parameters, reloads) = settings::changed(&before, &after, [old, new]);
         let reasons = Reasons { parameters, outages: outages(&before, &after) };
         let mut consequences = release::released(&before, new);
         consequences.extend(reloads);
+        consequences.extend(exchanges);
         consequences.extend(roots::departures(&served, &after, new));
         consequences.extend(roots::certificate(old, new));
         consequences.extend(roots::gets_tls(&before, &after));

@@ -36,6 +36,28 @@ pub enum Call {
     Join(i64),
     /// Answers with the [`Collations`] of all databases.
     Collations,
+    /// Lets a primary archive all commits so far, and one more. Answers with false if that takes too long.
+    Archive {
+        /// True if its pod is about to stop. It then first refuses clients, for a minute.
+        closes: bool,
+    },
+    /// Notes in the bucket that a data version serves.
+    Serve(Versions, i32),
+}
+
+/// The data versions of a shard in a bucket.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Versions {
+    /// The prefix of the first one.
+    pub prefix: String,
+}
+
+impl Versions {
+    /// The path of the repository of a version.
+    pub fn path(&self, version: i32) -> String {
+        let later = if version > 1 { format!("/versions/{version}") } else { String::new() };
+        format!("/{}{later}/multigres", self.prefix)
+    }
 }
 
 /// The collations that the databases of an instance use.

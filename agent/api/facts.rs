@@ -54,6 +54,8 @@ pub struct Facts {
     pub order: Order,
     /// True if an image with another order may start, and rebuild the indexes.
     pub accepts_other_order: bool,
+    /// True if the password of the superuser may have changed while another data version served.
+    pub resets_password: bool,
 }
 
 /// The version of each collation in use: that of [`LIBC`], and that of each locale of ICU.

@@ -28,6 +28,12 @@ pub struct Restore {
     pub wal_processes: u8,
     /// The memory that it has requested.
     pub memory_bytes: Option<i64>,
+    /// The data versions in the bucket. A restore reads the one that has served last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub versions: Option<crate::calls::Versions>,
+    /// The version of a shard that comes back. It must be that one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_version: Option<i32>,
 }
 
 /// The work of a container of a restore.

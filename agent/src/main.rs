@@ -76,6 +76,7 @@ fn command(arguments: &[&str]) -> Result<i32> {
         ["follow", step, caller] => instance::steps::report(step.parse()?, caller.parse()?),
         ["follow-takeover", owner] => repository::hand_over::follow(owner).map(|()| 0),
         ["prefetch", name, path] => wal::prefetch::download(name, path),
+        ["reopen"] => instance::access::reopen(),
         ["repeat-start"] => instance::pg_ctl::repeat(),
         ["watch"] => instance::watchdog::run(),
         ["work", directory] => tasks::places::work(Path::new(directory)),

@@ -70,3 +70,5 @@ pub const CELL: &str = "main";
 pub const INSTANCES: i32 = 3;
 /// Size of the volume of an etcd member in a cluster that names no cell.
 pub const SMALL_ETCD_STORAGE: &str = "1Gi";
+/// Number of replaced data versions that a database keeps.
+pub const KEPT_DATA_VERSIONS: i32 = 1;

@@ -20,7 +20,7 @@ pub const CELL: &str = "multigres.com/cell";
 pub const DATABASE: &str = "multigres.com/database";
 /// Label: name of the table group.
 pub const TABLE_GROUP: &str = "multigres.com/tablegroup";
-/// Label: key range of the shard.
+/// Label: key range of the shard, and a later data version, as in `0-inf.v2`.
 pub const SHARD: &str = "multigres.com/shard";
 /// Label: name of the pool.
 pub const POOL: &str = "multigres.com/pool";
@@ -52,8 +52,12 @@ pub const SCHEDULE: &str = "multigres.com/schedule";
 pub const INTERNAL_TLS: &str = "multigres.com/internal-tls";
 /// Label of a data claim: `"true"` once its instance has served. No empty database begins beside a retained claim with it.
 pub const HAS_DATA: &str = "multigres.com/has-data";
+/// Label of a claim: `"true"` while its data version has no clients.
+pub const ASIDE: &str = "multigres.com/aside";
 /// Label of a claim: the Unix time at which a person has declared its volume lost.
 pub const LOST: &str = "multigres.com/lost";
+/// Label of a workload that is stopped: the replicas that it gets back.
+pub const AWAKE_REPLICAS: &str = "multigres.com/awake-replicas";
 /// Label of a child: `"true"` while the cluster manages the child.
 pub const MANAGED: &str = "multigres.com/managed";
 /// Annotation of a cluster: the id of the plan that an update is approved for.
@@ -163,7 +167,7 @@ impl Labels {
         Self::new(shard.cluster, Component::MultiPooler)
             .with(DATABASE, shard.database)
             .with(TABLE_GROUP, shard.table_group)
-            .with(SHARD, shard.shard)
+            .with(SHARD, &shard.label())
     }
 
     /// Labels of the pod with this name, which serves the backups of a shard.

@@ -160,6 +160,8 @@ pub struct Shard<'a> {
     pub table_group: &'a str,
     /// Key range.
     pub shard: &'a str,
+    /// The `dataVersion` of the database.
+    pub version: i32,
 }
 
 impl Shard<'_> {
@@ -174,6 +176,22 @@ impl Shard<'_> {
         Self { table_group: defaults::TABLE_GROUP, shard: defaults::ALL_KEYS, ..self }
     }
 
+    /// The shard of the first data version. What clients use has its names in every version.
+    #[must_use]
+    pub fn first(self) -> Self {
+        Self { version: 1, ..self }
+    }
+
+    /// The part of a name that tells a later data version.
+    fn tag(&self) -> Option<String> {
+        (self.version > 1).then(|| format!("v{}", self.version))
+    }
+
+    /// Value of the shard's label. It has the data version, because the selectors of the first one cannot change.
+    pub fn label(&self) -> String {
+        self.tag().map_or_else(|| self.shard.to_owned(), |tag| format!("{}.{tag}", self.shard))
+    }
+
     /// The parts that tell the shard from the others of its cluster. For the only shard of the table group `default`,
     /// that is its database.
     pub fn path(&self) -> Vec<&str> {
@@ -185,17 +203,25 @@ impl Shard<'_> {
     }
 
     fn around(&self, before: &[&str], after: &[&str]) -> String {
-        base(&[&[self.cluster], before, &self.path(), after].concat())
+        let tag = self.tag();
+        base(&[&[self.cluster], before, &self.path(), tag.as_deref().as_slice(), after].concat())
+    }
+
+    fn prefix(&self, last: Option<&str>) -> CommonPrefix {
+        let (tag, place) = (self.tag(), [self.table_group, self.shard]);
+        let parts =
+            [&[self.cluster, self.database], tag.as_deref().as_slice(), &place, last.as_slice()].concat();
+        CommonPrefix::new(base(&parts))
     }
 
     /// Name of the Secret with the connection settings of the superuser.
     pub fn connection(&self) -> String {
-        self.around(&[], &[]) + "-connection"
+        self.first().around(&[], &[]) + "-connection"
     }
 
     /// Name of the Secret with the connection settings of a role.
     pub fn role_connection(&self, role: &str) -> String {
-        self.around(&[], &[role]) + "-connection"
+        self.first().around(&[], &[role]) + "-connection"
     }
 
     /// Name of the unit's MultiOrch.
@@ -221,18 +247,18 @@ impl Shard<'_> {
     /// The root of the unit below a topology root of its cluster. It has a hash instead of the names, because gateways
     /// take whatever follows the first `cells/` of a key for the name of a cell.
     pub fn root(&self, of_cluster: &str) -> String {
-        let hash = hash(&[self.database, self.table_group, self.shard]);
+        let hash = hash(&[self.database, self.table_group, &self.label()]);
         of_cluster.chars().chain("/_u".chars()).chain(hash).collect()
     }
 
     /// Common prefix of the names of the shard's own objects.
     pub fn base(&self) -> ShardBase {
-        ShardBase(CommonPrefix::new(base(&[self.cluster, self.database, self.table_group, self.shard])))
+        ShardBase(self.prefix(None))
     }
 
     /// Common prefix of the names of a pool's objects.
     pub fn pool_base(&self, pool: &str) -> PoolBase {
-        PoolBase(CommonPrefix::new(base(&[self.cluster, self.database, self.table_group, self.shard, pool])))
+        PoolBase(self.prefix(Some(pool)))
     }
 
     /// Name of the MultiShard and its PodDisruptionBudget.
@@ -252,7 +278,7 @@ impl Shard<'_> {
 
     /// The names of a backup volume that has a `name`, and of the pod that serves it.
     pub fn volume_base(&self, name: &str) -> ShardBase {
-        ShardBase(CommonPrefix::new(base(&[self.cluster, self.database, self.table_group, self.shard, name])))
+        ShardBase(self.prefix(Some(name)))
     }
 
     /// Name of the Secret with the certificates of the instances' pgBackRest.
@@ -267,17 +293,17 @@ impl Shard<'_> {
 
     /// Name of the Service that leads to the primary.
     pub fn primary(&self) -> String {
-        self.base().primary().to_owned()
+        self.first().base().primary().to_owned()
     }
 
     /// Name of the Service that leads to the standbys.
     pub fn standbys(&self) -> String {
-        self.base().standbys().to_owned()
+        self.first().base().standbys().to_owned()
     }
 
     /// Name of the Secret with the certificate that the operator issues for PostgreSQL.
     pub fn server_tls(&self) -> String {
-        self.base().server_tls().to_owned()
+        self.first().base().server_tls().to_owned()
     }
 
     /// Name of the Job that restores the shard, and of its claim.
@@ -480,7 +506,9 @@ mod tests {
         database: "users_db",
         table_group: "default",
         shard: "0-inf",
+        version: 1,
     };
+    const SECOND: Shard<'_> = Shard { cluster: "c", database: "app", version: 2, ..SAMPLE };
 
     #[test]
     fn names_never_change() {
@@ -526,6 +554,13 @@ mod tests {
             (SAMPLE.drill(), "example-multigres-cluster-users-db-defau-xpli4j72-drill"),
             (SAMPLE.rehearsal(), "example-multigres-cluster-users-db-defau-xpli4j72-rehearsal"),
             (SAMPLE.pooler_service_id("us-east-1-primary"), "ke5e55qe"),
+            (SECOND.pool("a"), "c-app-v2-default-0-inf-a-pg"),
+            (SECOND.backup(), "c-app-v2-default-0-inf-backup"),
+            (SECOND.multiorch("a"), "c-multiorch-app-v2-a"),
+            (SECOND.label(), "0-inf.v2"),
+            (SECOND.primary(), "c-app-default-0-inf-primary"),
+            (SECOND.server_tls(), "c-app-default-0-inf-server-tls"),
+            (SECOND.role_connection("web"), "c-app-web-connection"),
         ] {
             assert_eq!(name, golden);
         }

@@ -19,6 +19,7 @@ data:
     -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
     for _, rule in ipairs({
       {"Paused", "True", "Suspended"},
+      {"Hibernated", "True", "Healthy"},
       {"Stalled", "True", "Degraded"},
       {"Reconciling", "True", "Progressing"},
       {"Complete", "True", "Healthy"},
@@ -55,6 +56,7 @@ data:
     -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
     for _, rule in ipairs({
       {"Paused", "True", "Suspended"},
+      {"Hibernated", "True", "Healthy"},
       {"Stalled", "True", "Degraded"},
       {"Reconciling", "True", "Progressing"},
       {"Complete", "True", "Healthy"},
@@ -91,6 +93,7 @@ data:
     -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
     for _, rule in ipairs({
       {"Paused", "True", "Suspended"},
+      {"Hibernated", "True", "Healthy"},
       {"Stalled", "True", "Degraded"},
       {"Reconciling", "True", "Progressing"},
       {"Complete", "True", "Healthy"},
@@ -127,6 +130,7 @@ data:
     -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
     for _, rule in ipairs({
       {"Paused", "True", "Suspended"},
+      {"Hibernated", "True", "Healthy"},
       {"Stalled", "True", "Degraded"},
       {"Reconciling", "True", "Progressing"},
       {"Complete", "True", "Healthy"},
@@ -163,6 +167,7 @@ data:
     -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
     for _, rule in ipairs({
       {"Paused", "True", "Suspended"},
+      {"Hibernated", "True", "Healthy"},
       {"Stalled", "True", "Degraded"},
       {"Reconciling", "True", "Progressing"},
       {"Complete", "True", "Healthy"},
@@ -199,6 +204,7 @@ data:
     -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
     for _, rule in ipairs({
       {"Paused", "True", "Suspended"},
+      {"Hibernated", "True", "Healthy"},
       {"Stalled", "True", "Degraded"},
       {"Reconciling", "True", "Progressing"},
       {"Complete", "True", "Healthy"},
@@ -235,6 +241,7 @@ data:
     -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
     for _, rule in ipairs({
       {"Paused", "True", "Suspended"},
+      {"Hibernated", "True", "Healthy"},
       {"Stalled", "True", "Degraded"},
       {"Reconciling", "True", "Progressing"},
       {"Complete", "True", "Healthy"},

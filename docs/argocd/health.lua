@@ -17,6 +17,7 @@ end
 -- The first that holds says it: a pause explains everything else, and what is stalled goes no further by itself.
 for _, rule in ipairs({
   {"Paused", "True", "Suspended"},
+  {"Hibernated", "True", "Healthy"},
   {"Stalled", "True", "Degraded"},
   {"Reconciling", "True", "Progressing"},
   {"Complete", "True", "Healthy"},

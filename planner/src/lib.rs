@@ -16,6 +16,7 @@ pub mod shell;
 pub mod succession;
 pub mod times;
 pub mod upkeep;
+pub mod versions;
 
 mod moment;
 mod reason;

@@ -15,6 +15,14 @@ pub enum Reason {
     Reconciled,
     /// The operator writes nothing until `spec.paused` is removed or false.
     Paused,
+    /// The pods are being stopped, because of `spec.hibernated` or because their data version is replaced.
+    Stopping,
+    /// No pod runs, and the data is kept.
+    Stopped,
+    /// The pods of a hibernated cluster start again.
+    Waking,
+    /// Another `dataVersion` is being built, or takes over. The message says if clients are served.
+    ReplacingData,
     /// Objects do not exist yet.
     Creating,
     /// An object was changed and has not been reconciled since.

@@ -46,6 +46,36 @@ impl Applier {
         self.merge(&api, key, "scale", scale_patch(&live, replicas)).await.map(drop)
     }
 
+    /// Stops the pods of a workload or a Job, and notes their number on it. Its volumes stay.
+    pub async fn stop(
+        &self,
+        resource: &ApiResource,
+        key: &ObjectKey,
+        observed: &Observed,
+    ) -> Result<(), ApplyError> {
+        self.forget_observed(observed, key);
+        let api = self.api(resource, &key.namespace);
+        let Some(live) = self.live(&api, key).await? else { return Ok(()) };
+        self.merge(&api, key, "rest", stop_patch(&key.kind, &live)).await.map(drop)
+    }
+
+    /// Undoes [`Self::stop`].
+    pub async fn start(
+        &self,
+        resource: &ApiResource,
+        key: &ObjectKey,
+        observed: &Observed,
+    ) -> Result<(), ApplyError> {
+        self.forget_observed(observed, key);
+        let api = self.api(resource, &key.namespace);
+        let live = self.live(&api, key).await?;
+        let Some(replicas) = live.as_ref().and_then(awake_replicas) else { return Ok(()) };
+        let spec =
+            if key.kind == "Job" { json!({ "suspend": false }) } else { json!({ "replicas": replicas }) };
+        let patch = json!({ "metadata": { "labels": { labels::AWAKE_REPLICAS: null } }, "spec": spec });
+        self.merge(&api, key, "rest", patch).await.map(drop)
+    }
+
     /// Merges fields into the spec of a child, unless the API server shows them already. Returns its version, or None
     /// if it does not exist.
     pub async fn amend(
@@ -137,6 +167,23 @@ impl Applier {
         let params = PatchParams { field_manager: manager, ..PatchParams::default() };
         self.call(key, api.patch(&key.name, &params, &Patch::Merge(patch))).await.map(raw)
     }
+}
+
+fn awake_replicas(live: &Value) -> Option<i64> {
+    live["metadata"]["labels"][labels::AWAKE_REPLICAS].as_str()?.parse().ok()
+}
+
+/// With `whenScaled: Delete`, Kubernetes would delete all volumes of a StatefulSet. So the same write changes the policy.
+fn stop_patch(kind: &str, live: &Value) -> Value {
+    let replicas = awake_replicas(live).or(live["spec"]["replicas"].as_i64()).unwrap_or_default();
+    let spec = match kind {
+        "Job" => json!({ "suspend": true }),
+        "StatefulSet" => {
+            json!({ "replicas": 0, RETENTION_POLICY: { "whenScaled": Retention::Retain.as_str() } })
+        }
+        _ => json!({ "replicas": 0 }),
+    };
+    json!({ "metadata": { "labels": { labels::AWAKE_REPLICAS: replicas.to_string() } }, "spec": spec })
 }
 
 /// Sets the replicas of a StatefulSet that is removed step by step. Kubernetes sees only a scale-down, and would

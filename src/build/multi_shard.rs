@@ -43,6 +43,8 @@ pub struct ShardFacts {
     pub retained: Vec<String>,
     /// True if one of these volumes has served.
     pub has_retained_data: bool,
+    /// True if the database has another data version.
+    pub has_other_versions: bool,
     /// The pod whose data the shard can do without.
     pub replaceable: Option<String>,
     /// The WAL that the data of each absent pod has, unless it was rolled back.
@@ -65,14 +67,17 @@ pub fn shard_objects(resource: &MultiShard, env: &Environment, known: &ShardFact
     };
     let mut manifests: Vec<Manifest> = policy.into_iter().collect();
     manifests.push(Manifest::new(&shard.configuration(resource, env, known)));
-    manifests.extend(shard_map::config_map(resource));
+    manifests.extend(shard_map::config_map(resource).filter(|_| spec.is_published()));
     manifests.extend(shard.backup_volume());
     manifests.extend(backup_server::manifests(spec, &shard.namespace, env, known.server_images.as_ref()));
     // All pools have one budget, because two budgets for the same pod block every eviction.
     let instances = known.budget.unwrap_or_else(|| spec.pools.iter().map(|pool| pool.replicas).sum());
     manifests.push(Manifest::new(&one_may_be_missing(metadata, labels.selector(), instances)));
-    if spec.is_direct() {
+    if spec.is_direct() && spec.is_published() {
         manifests.extend([routes::primary(resource, known.primary.as_deref()), routes::standbys(resource)]);
+    }
+    if spec.has_direct_access() && spec.is_published() && spec.version() > 1 {
+        manifests.extend(routes::first_names(resource));
     }
     for pool in &spec.pools {
         let replicas = known.replicas.get(&pool.name).copied().unwrap_or(pool.replicas);

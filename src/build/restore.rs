@@ -9,9 +9,11 @@ mod tests;
 
 use k8s_openapi::api::core::v1::{Container, Volume};
 use kube::ResourceExt;
+use multigres_agent::calls::Versions;
 use multigres_agent::facts::FirstBackup;
 use multigres_agent::settings::{Adoption, Part, Restore, Target};
 use multigres_crds::quantity::Quantity;
+use multigres_crds::v1alpha1::MultiShardSpec;
 use multigres_crds::v1alpha1::{
     MultiShard, Rehearsal, ResourceRequirements, RestoreFrom, RestoreTarget, StringMap,
 };
@@ -89,7 +91,9 @@ pub fn recovery(shard: &MultiShard, environment: &Environment) -> Vec<Manifest> 
     let own = Repository::for_writers(spec, &shard.namespace().unwrap_or_default(), environment);
     let size = |size: Option<&Quantity>| size.and_then(Quantity::value);
     let may_grow = size(claim.grow_up_to.as_ref()) > size(claim.resources.requests.storage.as_ref());
-    let adoption = adoption(&work, &spec.database, spec.restore_from.as_deref());
+    // A later version is known by its number, and an upgrade may have made it.
+    let adoption =
+        adoption(&work, &spec.database, spec.restore_from.as_deref().filter(|_| spec.version() == 1));
     let [data, backup] = [
         Part::Recover { adoption, accepted_gap: spec.backup.accept_gap_at.clone(), may_grow },
         Part::Resume { backup: backup(shard, "own"), may_grow },
@@ -206,12 +210,28 @@ fn container(work: &Work<'_>, part: Part, repository: &Repository, volume: &str)
     }
     let name = <&str>::from(&part);
     let memory_bytes = work.pool.postgres.resources.requests.get("memory").and_then(Quantity::bytes);
+    let spec = &work.shard.spec;
+    let own_version = matches!(part, Part::Recover { .. }).then(|| spec.version());
+    let prefix = match (&part, repository) {
+        (Part::Recover { .. }, Repository::Bucket { s3, .. }) => {
+            Some(s3.shard_prefix(&spec.published_as().first()))
+        }
+        (Part::Data(..), Repository::Bucket { prefix, .. }) if asks_the_bucket(spec) => Some(prefix.clone()),
+        _ => None,
+    };
     variables.push(agent::settings(&Restore {
+        own_version: own_version.filter(|_| prefix.is_some()),
+        versions: prefix.map(|prefix| Versions { prefix }),
         part,
         wal_processes: recovery::wal_processes(work.pool),
         memory_bytes,
     }));
     work.container(name, "restore", variables, mounts)
+}
+
+/// True if only the marks in the bucket of a source tell which of its data versions serves.
+fn asks_the_bucket(shard: &MultiShardSpec) -> bool {
+    shard.restore_from.as_ref().is_some_and(|from| from.repository.is_some() && from.data_version.is_none())
 }
 
 fn manifests(

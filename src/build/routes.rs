@@ -26,6 +26,18 @@ pub fn standbys(shard: &MultiShard) -> Manifest {
     Manifest::new(&selecting(shard, shard.spec.names().standbys(), labels::SERVES_READS, "true"))
 }
 
+/// The Services that lead the names of the first data version's voters to those of this one. Clients have them in `uri_direct`.
+pub fn first_names(shard: &MultiShard) -> impl Iterator<Item = Manifest> {
+    let names = shard.spec.names();
+    shard.spec.voting_pools().flat_map(move |pool| {
+        (0..pool.replicas).map(move |ordinal| {
+            let [name, pod] = [names.first(), names]
+                .map(|of| multigres_crds::names::instance(&of.pool(&pool.name), ordinal));
+            Manifest::new(&with_not_ready_pods(selecting(shard, name, POD_NAME, &pod)))
+        })
+    })
+}
+
 /// Lets a manifest select no pod, if it is that of a Service.
 pub fn lead_nowhere(manifest: &mut Manifest) {
     if manifest.resource.kind == "Service" {

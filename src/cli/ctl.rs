@@ -7,6 +7,7 @@ mod answer;
 mod backup;
 mod change;
 mod completion;
+mod exchange;
 mod follow;
 mod kubectl;
 mod logs;

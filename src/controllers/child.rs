@@ -10,6 +10,7 @@ pub mod lost_volumes;
 pub mod nodes;
 pub mod objects;
 pub mod pods;
+pub mod rest;
 pub mod roots;
 pub mod secrets;
 pub mod spread;
@@ -103,6 +104,24 @@ pub trait Child:
     /// The pods of PostgreSQL, if the child is a shard.
     fn instances(&self, _cx: &Context) -> Vec<(ObjectKey, Observed)> {
         Vec::new()
+    }
+
+    /// True if the child is to run no pod.
+    fn rests(&self) -> bool {
+        self.pods().hibernated
+    }
+
+    /// Prepares the stop of its StatefulSets.
+    fn before_stop(&self, _cx: &ContextWith<Self::Memory>) -> impl Future<Output = ()> + Send {
+        ready(())
+    }
+
+    /// Forgets what was observed of its pods.
+    fn forget(&self, _cx: &ContextWith<Self::Memory>) {}
+
+    /// The facts of its status that last while it runs no pod.
+    fn lasting_findings(&self) -> Self::Findings {
+        Self::Findings::default()
     }
 
     /// Observes the child, applies its objects, and takes its next step.
@@ -203,6 +222,12 @@ pub struct Memory {
 }
 
 impl Memory {
+    /// Forgets what was observed of the pods of a child.
+    pub fn forget_pods(&self, uid: &str) {
+        self.silent_poolers.remove(uid);
+        self.obstacles.remove(uid);
+    }
+
     /// `watches` is the client for requests without a time limit.
     pub fn new(memories: &Memories, watches: Client) -> Self {
         Self {

@@ -2,6 +2,7 @@
 
 mod bring_up;
 mod cell_etcd;
+mod hibernation;
 mod internal_tls;
 mod kept_parts;
 mod leading_shard;
@@ -11,6 +12,7 @@ mod shared_gateways;
 mod stalled;
 mod tls_rollout;
 mod upgrade;
+mod versions;
 mod volumes;
 mod window;
 
@@ -106,6 +108,9 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
         Some((migrated, trouble)) => (Arc::new(migrated), trouble),
         None => (cluster, None),
     };
+    if !paused(&cluster) && hibernation::is_due(&cluster, &cx) {
+        return Box::pin(hibernation::reconcile(&cluster, &cx, unmigrated.is_none())).await;
+    }
     let mut children = resolve::children(&cluster);
     let bring_up_ends =
         if paused(&cluster) { None } else { bring_up::limit_to_one_cell(&cluster, &cx, &mut children).await };
@@ -114,16 +119,21 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
     let (changes, upgrade) = upgrade::hold(&cluster, &cx, &mut children).await;
     let (tls, unstaged) = tls_rollout::advance(&cluster, &cx, &mut children).await;
     let unsecured = volumes::defer_delete(&cx, &mut children.shards).await;
-    let mut manifests = build::manifests(&children);
-    manifests.extend(build::pod_monitor(&cluster));
+    let waits = changes.as_ref().is_some_and(ChangesStatus::are_waiting);
+    let versions = Box::pin(versions::arrange(&cluster, &cx, &mut children, !waits)).await;
     let mut troubles = conflicts(&cluster, &cx.cluster_index);
     troubles.extend(unstaged);
+    let versions = versions.map_err(|trouble| troubles.push(trouble)).unwrap_or_default();
+    // A version that is replaced learns that first.
+    let mut manifests = build::manifests(&versions.aside);
+    let aside = manifests.len();
+    manifests.extend(build::manifests(&children));
+    manifests.extend(build::pod_monitor(&cluster));
     let mut applied = Application::default();
     if paused(&cluster) {
         applied = pause_children(&cluster, &cx, &uid).await;
         troubles.append(&mut applied.troubles);
     } else if troubles.is_empty() {
-        let waits = changes.as_ref().is_some_and(ChangesStatus::are_waiting);
         let held = if waits { &children.cell_topo_servers[..] } else { &[] };
         if tls.as_ref().is_none_or(|tls| tls.stage != TlsStage::Off) {
             troubles.extend(internal_tls::ensure(&cluster, held, upgrade.as_ref(), &cx).await.err());
@@ -141,7 +151,10 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
             troubles.extend(unsecured);
         }
     }
-    let mut view = view(&cluster, &cx, &children, &manifests, &troubles, &applied).await;
+    let mut view = view(&cluster, &cx, &children, &manifests[aside..], &troubles, &applied).await;
+    let exchange_poll = (!versions.troubles.is_empty()).then_some(POLL_INTERVAL);
+    view.troubles.extend(versions.troubles);
+    view.versions = versions.statuses;
     let manages_shards = resolve::section_is_managed(&cluster.spec, ChildKind::MultiShard);
     let shards = if manages_shards { &children.shards } else { &view.children.shards };
     let sharing = shared_gateways::reconcile(&cluster, &cx, shards).await;
@@ -165,6 +178,7 @@ async fn reconcile(cluster: Arc<MultigresCluster>, cx: Context) -> Result<Option
         window_opens,
         upgrade_poll,
         tls_poll,
+        exchange_poll,
         status_delay,
         cache_poll,
     ];
@@ -303,7 +317,7 @@ fn has_registered_instances(cx: &Context, cell: &ObjectKey) -> bool {
             let place = [
                 (labels::DATABASE, &unit.database),
                 (labels::TABLE_GROUP, &unit.table_group),
-                (labels::SHARD, &unit.shard),
+                (labels::SHARD, &unit.names("").label()),
             ];
             place.iter().all(|(key, value)| object.has_label(key, value))
         }

@@ -15,6 +15,7 @@ mod readings;
 
 mod status;
 mod upkeep;
+mod versions;
 mod volumes;
 
 use std::sync::Arc;
@@ -44,6 +45,23 @@ impl Child for MultiShard {
 
     fn instances(&self, cx: &child::Context) -> Vec<(ObjectKey, Observed)> {
         cx.objects.labeled(self.namespace_str(), "Pod", &Labels::of_shard(&self.spec.names()).selector())
+    }
+
+    fn rests(&self) -> bool {
+        self.spec.rests()
+    }
+
+    async fn before_stop(&self, cx: &Context) {
+        versions::close(self, cx).await;
+    }
+
+    fn forget(&self, cx: &Context) {
+        cx.memory.forget(self);
+        child::Context::as_ref(cx).memory.forget_pods(self.uid_str());
+    }
+
+    fn lasting_findings(&self) -> Self::Findings {
+        Some(status::at_rest(self))
     }
 
     async fn pass(&self, cx: &Context, pass: &mut Pass<'_>) -> (Self::Findings, Report) {

@@ -142,6 +142,11 @@ impl Child for MultiCell {
         (CellFindings { topology, certificate, topology_lost_at }, report)
     }
 
+    fn lasting_findings(&self) -> CellFindings {
+        let MultiCellStatus { certificate, topology_lost_at, .. } = self.status.clone().unwrap_or_default();
+        CellFindings { topology: None, certificate, topology_lost_at }
+    }
+
     fn topology_record(&self) -> Option<&TopologyReference> {
         Some(&self.spec.global_topology)
     }

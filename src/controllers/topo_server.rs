@@ -89,6 +89,11 @@ impl Child for TopoServer {
         )
     }
 
+    fn lasting_findings(&self) -> Findings {
+        let TopoServerStatus { formed, members, ready_for_tls, .. } = self.status.clone().unwrap_or_default();
+        Findings { formed, members, ready_for_tls, ..Findings::default() }
+    }
+
     fn status_from(&self, survey: &Survey, findings: Findings, parts: StatusParts) -> Self::Status {
         let members = usize::try_from(findings.members.unwrap_or(self.spec.replicas)).unwrap_or_default();
         let has_quorum =

@@ -254,6 +254,7 @@ fn any_unit() -> Unit {
         database: ANY_DATABASE.to_owned(),
         table_group: defaults::TABLE_GROUP.to_owned(),
         shard: defaults::ALL_KEYS.to_owned(),
+        data_version: None,
     }
 }
 
@@ -284,6 +285,7 @@ fn nameless_shard(mut shard: MultiShard) -> (ShardName, MultiShard) {
         spec.password.secret_key_ref.name.clear();
     }
     let any = any_unit();
+    spec.data_version = None;
     (spec.database, spec.table_group, spec.shard) = (any.database, any.table_group, any.shard);
     if let Some(record) = &mut spec.database_record {
         (record.host, record.lead, record.shards) = (String::new(), None, Vec::new());

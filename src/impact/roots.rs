@@ -14,7 +14,7 @@ use super::{Consequence, Disruption};
 pub fn departures(served: &[String], after: &Children, new: &MultigresCluster) -> Vec<Consequence> {
     let mut lines = Vec::new();
     let has_moved = |MultiShard { spec, .. }: &&MultiShard| {
-        spec.unit && spec.names().is_default() && served.contains(&spec.database)
+        spec.unit && spec.version() == 1 && spec.names().is_default() && served.contains(&spec.database)
     };
     for MultiShard { spec, .. } in after.shards.iter().filter(has_moved) {
         let (name, host) = (&spec.database, spec.database_record.as_ref().map_or("", |record| &record.host));

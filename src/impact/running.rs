@@ -36,7 +36,11 @@ pub fn plan(
     let adopts = ChildKind::ALL
         .into_iter()
         .any(|kind| !section_is_managed(&old.spec, kind) && section_is_managed(&new.spec, kind));
-    let looks = stands_still || starts || raises || adopts || adds_parts(&old.spec, &new.spec);
+    let exchanges = old.spec.databases.iter().flat_map(|it| &it.templates).any(|was| {
+        was.spec.data_version.is_some()
+            && new.spec.database(&was.name).is_some_and(|is| is.spec.version() != was.spec.version())
+    });
+    let looks = stands_still || starts || raises || adopts || exchanges || adds_parts(&old.spec, &new.spec);
     let ways = if looks { from_running(calculator, old, new, lookup) } else { None };
     let may_be_held = is_held(old)
         || old.rehearses()
@@ -66,6 +70,7 @@ pub fn plan(
             .cloned(),
     );
     added.extend(safeguards::given_up(old, new).into_iter().map(Line::from));
+    added.extend(super::versions::given_up(old, new).into_iter().map(Line::from));
     added.extend(safeguards::shrinking(old, new));
 
     let mut told = added.clone();
@@ -84,6 +89,9 @@ pub fn plan(
     lines.extend(lost_slots);
     if new.spec.paused == Some(true) && !lines.is_empty() {
         lines.insert(0, "paused: no change takes effect until the cluster is unpaused".to_owned());
+    }
+    if old.spec.is_hibernated() && new.spec.is_hibernated() && !lines.is_empty() {
+        lines.insert(0, "hibernated: no change takes effect until the cluster wakes".to_owned());
     }
     let deletes_volumes = added.iter().any(|line| line.deleted().is_some());
     Plan {
@@ -123,7 +131,9 @@ fn ends_hold(old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup
         (Some(policy), Known::Yes(now)) => policy.awaited_by_update(old.status.as_ref(), now).is_some(),
         (policy, _) => policy.is_some(),
     };
-    is_held(old) && new.spec.paused != Some(true) && (old.spec.paused == Some(true) || !still_waits())
+    let stands =
+        |cluster: &MultigresCluster| cluster.spec.paused == Some(true) || cluster.spec.is_hibernated();
+    is_held(old) && !stands(new) && (stands(old) || !still_waits())
 }
 
 fn raises_policy(old: &MultigresCluster, new: &MultigresCluster) -> bool {

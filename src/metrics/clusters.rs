@@ -323,7 +323,8 @@ fn conditions((labels, cluster): &(ObjectLabels, ObservedCluster)) -> Vec<(Objec
 
 /// The cells of an engine, except those that are being deleted. Those of a unit have the labels of its shard too.
 fn cells(engine: &Watched) -> Vec<(ObjectLabels, Arc<MultiCell>)> {
-    let cells = engine.cells.state().into_iter().filter(|cell| exists(cell.as_ref()));
+    let cells =
+        engine.cells.state().into_iter().filter(|cell| exists(cell.as_ref()) && !cell.spec.pods.hibernated);
     let labeled = cells.map(|cell| {
         let mut labels = labels(cell.as_ref(), &cell.spec.cluster);
         labels.push(("cell", cell.spec.cell.clone()));
@@ -338,9 +339,10 @@ fn cells(engine: &Watched) -> Vec<(ObjectLabels, Arc<MultiCell>)> {
     labeled.collect()
 }
 
-/// The shards of an engine, except those that are being deleted.
+/// The shards of an engine that are to serve clients.
 fn shards(engine: &Watched) -> Vec<(ObjectLabels, ObservedShard)> {
-    let shards = engine.shards.state().into_iter().filter(|shard| exists(shard.as_ref()));
+    let serves = |shard: &Arc<MultiShard>| shard.spec.is_published() && !shard.spec.rests();
+    let shards = engine.shards.state().into_iter().filter(|shard| exists(shard.as_ref()) && serves(shard));
     let labeled = shards.map(|resource| {
         let mut labels = labels(resource.as_ref(), &resource.spec.cluster);
         labels.extend([("database", resource.spec.database.clone()), ("shard", resource.name_any())]);

@@ -32,6 +32,8 @@ pub struct ClusterView {
     pub expected_databases: BTreeMap<String, i32>,
     /// Names of the databases that an earlier status reported as initialized.
     pub initialized_databases: BTreeSet<String>,
+    /// The data versions of each database, and the highest number so far.
+    pub versions: BTreeMap<String, (Vec<DataVersion>, Option<i32>)>,
     /// Children that should exist but do not.
     pub missing: Vec<ChildReference>,
     /// Problems that occurred.
@@ -230,7 +232,10 @@ fn databases(view: &ClusterView) -> BTreeMap<String, DatabaseStatus> {
         let follows = |slot: &&String| {
             statuses().all(|it| !it.logical_slots.contains(slot) || it.following_slots.contains(slot))
         };
+        let (data_versions, highest_data_version) = view.versions.get(name).cloned().unwrap_or_default();
         let status = DatabaseStatus {
+            data_versions,
+            highest_data_version,
             following_slots: logical_slots.iter().filter(follows).cloned().collect(),
             logical_slots,
             desired_instances: *desired_instances,

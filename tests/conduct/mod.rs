@@ -187,7 +187,8 @@ fn a_terminating_namespace_causes_no_warning() {
 #[ignore = "reads what the other tests left: run by make test"]
 fn only_files_that_a_test_has_overwritten_count_as_damaged() {
     let events = REQUESTS.iter().filter(|entry| entry.request["reason"] == "RepositoryDamaged");
-    let mut shards: BTreeSet<_> = events.filter_map(|event| event.request["regarding"]["name"].as_str()).collect();
+    let mut shards: BTreeSet<_> =
+        events.filter_map(|event| event.request["regarding"]["name"].as_str()).collect();
     shards.retain(|shard| !["damaged-", "drilled-"].iter().any(|cluster| shard.starts_with(cluster)));
     assert!(shards.is_empty(), "{shards:#?}");
 }

@@ -214,7 +214,12 @@ async fn the_restore_command_writes_a_manifest() {
 async fn the_upgrade_command_writes_a_manifest() {
     let namespace = small("ctl-upgrade").await;
     let person = Person::of(&namespace);
-    let upgrade = ["upgrade", "small", "--image", "example.com/pgctld:18.1"];
+    let in_place = ["upgrade", "small", "--image", "example.com/pgctld:18.1"];
+    let output = person.must(&in_place);
+    for part in ["dataVersion: 2\n", "pgctld:18.1\n", "its data is replaced", "add --yes"] {
+        assert!(output.contains(part), "{part:?} is not in {output}");
+    }
+    let upgrade = [&in_place[..], &["--to", "small-pg18"]].concat();
     let output = person.must(&upgrade);
     for part in ["/small-pg18 would be created", "run: kubectl create --save-config -f small-pg18.yaml"] {
         assert!(output.contains(part), "{part:?} is not in {output}");
@@ -231,9 +236,10 @@ async fn the_upgrade_command_writes_a_manifest() {
         "{secrets}"
     );
     person.fails(&upgrade, "has begun; to continue it, add --yes");
-    let other_image = ["upgrade", "small", "--image", "example.com/pgctld:18.2", "--yes"];
+    let other_image =
+        ["upgrade", "small", "--image", "example.com/pgctld:18.2", "--to", "small-pg18", "--yes"];
     person.fails(&other_image, "has another image; use --image example.com/pgctld:18.1,");
-    person.fails(&[&upgrade[..], &["--to", "small"]].concat(), "name a new one with --to");
+    person.fails(&[&in_place[..], &["--to", "small"]].concat(), "give the new one another name");
 }
 
 #[tokio::test]

@@ -45,5 +45,6 @@ mod topology;
 mod turndown;
 mod units;
 mod upgrade;
+mod versions;
 mod waiting;
 mod webhook_configuration;

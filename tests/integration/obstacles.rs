@@ -106,7 +106,7 @@ async fn the_refused_pod_of_a_restore_is_reported() {
 
 /// A claim that is left of the shard of a deleted cluster. A finalizer keeps it, also after its deletion.
 async fn leave_claim(namespace: &Namespace<'_>, cluster: &str, name: &str, pool: Option<&str>) {
-    let shard = names::Shard { cluster, database: "app", table_group: "default", shard: "0-inf" };
+    let shard = names::Shard { cluster, database: "app", table_group: "default", shard: "0-inf", version: 1 };
     let mut labels = Labels::of_shard(&shard).selector();
     labels.extend(pool.map(|pool| (labels::POOL.to_owned(), pool.to_owned())));
     let claim = json!({

@@ -7,6 +7,7 @@ metadata:
   namespace: multigres
 spec:
   paused: true
+  hibernated: false
   deletionProtection: true
   workloadRevision: 1
   multigresVersion: v0.1.0
@@ -128,6 +129,8 @@ spec:
         spec:
           replaceLostInstances: true
           acceptCollationChange: true
+          dataVersion: 1
+          keptDataVersions: 2
           connection: Direct
           primaryService:
             type: LoadBalancer
@@ -141,6 +144,7 @@ spec:
           restoreFrom:
             cluster: former
             database: orders
+            dataVersion: 2
             shard: 0-inf
             repository:
               s3:

@@ -4,3 +4,4 @@
 pub mod footprint;
 pub mod impact;
 pub mod lookup;
+pub mod versions;

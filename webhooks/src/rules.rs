@@ -72,6 +72,7 @@ mod topology;
 mod topology_moves;
 mod units;
 mod unpausing;
+mod versions;
 mod volumes;
 mod ways;
 mod window_slips;
@@ -164,6 +165,7 @@ pub const RULES: &[Rule] = &[
     changes::C38,
     initdb::C39,
     single_instances::C40,
+    versions::C41,
     immutable::U01,
     topology_moves::U02,
     etcd_members::U03,
@@ -183,6 +185,7 @@ pub const RULES: &[Rule] = &[
     primaries::U19,
     immutable::U20,
     initdb::U22,
+    versions::U23,
     standalone::K03,
     standalone::K04,
     shared_gateways::K07,

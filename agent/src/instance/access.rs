@@ -79,6 +79,22 @@ pub fn shut_out_until_a_standby_follows() -> Result<()> {
     server::reload().and(beside(&["shut-out", &token]))
 }
 
+/// Ends the sessions of a server that is about to stop, and refuses new ones. It opens again if the stop does not come.
+pub fn close_for_a_minute(session: &Session) -> Result<()> {
+    beside(&["reopen"])?;
+    let lock = configuration::lock()?;
+    if !awaits_standby()? {
+        RULES.replace(general()?.closed()).and_then(|()| server::reload())?;
+    }
+    drop(lock);
+    end_sessions(session)
+}
+
+pub fn reopen() -> Result<i32> {
+    pause(60_000);
+    apply().map(|()| 0)
+}
+
 /// Returns the token of this closure.
 fn close() -> Result<String> {
     let token = uptime().as_nanos().to_string();

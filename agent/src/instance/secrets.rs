@@ -16,7 +16,7 @@ use crate::postgres::{SUPERUSER, password, pgpass, read_pgpass, server, set_pass
 use crate::system::errors::Errors;
 use crate::system::files::Files;
 use crate::system::programs::seconds;
-use crate::system::{processes, uptime};
+use crate::system::{facts, processes, uptime};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 /// PostgreSQL logs each refused login, so there is at most one in this time.
@@ -55,7 +55,7 @@ impl Secrets {
         if stored.is_empty() || stored == pgpass(&password) || uptime() < self.next_login {
             return Ok(());
         }
-        if at("/var/run/secrets/password-reset/key").has()? {
+        if at("/var/run/secrets/password-reset/key").has()? || facts()?.resets_password {
             reset_password(&password)?;
         }
         // PostgreSQL gets a changed password some time before or after the mounted file. A standby gets it with the WAL.

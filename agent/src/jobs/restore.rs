@@ -10,7 +10,7 @@ mod replay;
 
 use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use multigres_agent::facts::Claim;
 use multigres_agent::settings::{Adoption, Part, Restore, Target};
 
@@ -19,9 +19,9 @@ use crate::paths::{BACKUP_SETTINGS, DATA_SETTINGS, VOLUME};
 use crate::postgres::private::{self, ARCHIVING, Private};
 use crate::postgres::settings::RESTORE_COMMAND;
 use crate::postgres::{SUPERUSER, collations, server};
-use crate::repository::Repository;
 use crate::repository::bucket::Bucket;
 use crate::repository::claim::{Purpose, mark};
+use crate::repository::{Repository, versions};
 use crate::system::files::Files;
 use crate::system::outcome::last_words;
 use crate::system::{facts, settings};
@@ -41,16 +41,43 @@ pub fn run() -> Result<i32> {
     // The variables have the settings of the repository. But the command that fetches WAL needs a file.
     let repository =
         Repository::of_variables().with("CONFIG", &*BACKUP_SETTINGS).with("LOG_LEVEL_CONSOLE", "info");
+    let version = source_version(&settings);
+    let repository = match (&settings.versions, &version) {
+        (Some(all), Ok(Some(version))) => versions::repository_of(&repository, all, *version),
+        _ => repository,
+    };
     let server =
         Private { memory_bytes: settings.memory_bytes, ..Private::new(VOLUME.join("restore"), repository) };
     let job = Job { settings, steps: Steps::begin("restore")?, server };
-    let result = job.prepare().and_then(|()| job.work()).and_then(|()| job.state(RESULT).text());
+    let result =
+        version.and_then(|_| job.prepare()).and_then(|()| job.work()).and_then(|()| job.state(RESULT).text());
     let Err(error) = &result else { return job.steps.end(result) };
     let log = job.server.log().tail(1 << 13).unwrap_or_default();
     say!("{}", log.trim_end());
     let full = job.room_needed(&format!("{error:#} {log}"));
     let code = job.steps.end(result)?;
     full.map_or(Ok(()), |words| last_words(&words)).map(|()| code)
+}
+
+/// The data version to read, if the bucket has to tell it. Each attempt reads the same one.
+fn source_version(settings: &Restore) -> Result<Option<i32>> {
+    let Some(all) = &settings.versions else { return Ok(None) };
+    let (served, note) =
+        (|| versions::served(&Repository::of_variables(), all), VOLUME.join("source-version"));
+    if let Some(own) = settings.own_version {
+        return match served()?.filter(|served| *served != own) {
+            Some(served) => {
+                bail!(
+                    "by the bucket, dataVersion {served} has served last. Create the cluster again with dataVersion: {served}"
+                )
+            }
+            None => Ok(None),
+        };
+    }
+    if !note.has_content()? {
+        note.put(served()?.map_or_default(|version| version.to_string()))?;
+    }
+    Ok(note.text()?.parse().ok())
 }
 
 impl Job {

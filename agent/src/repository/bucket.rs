@@ -24,7 +24,31 @@ impl Bucket {
             Some(path) => path,
             None => configured("repo1-path")?.context("the pooler has not configured the backups yet")?,
         };
-        Ok(Self { repository: repository.clone(), path, opened: Instant::now() })
+        Ok(Self::at(repository.clone(), path))
+    }
+
+    pub fn at(repository: Repository, path: String) -> Self {
+        Self { repository, path, opened: Instant::now() }
+    }
+
+    /// Writes an entry into a directory, and returns its name.
+    ///
+    /// Only the creation of a stanza writes a file in every version of pgBackRest. It needs a data directory.
+    pub fn create(&self, place: &str, kind: &str) -> Result<String> {
+        let work = tempfile::Builder::new().prefix("mark-").rand_bytes(10).tempdir_in(&*VOLUME);
+        let work = work.context("the data volume cannot be written")?;
+        let directory = work.path().to_string_lossy();
+        let entry = format!("{kind}{}", directory.rsplit('-').next().unwrap_or_default());
+        let mut data = DATA.to_string_lossy().into_owned();
+        if !CONTROL.has()? {
+            data = format!("{directory}/empty");
+            initdb(&["--no-sync", "--no-locale", "--auth=reject", "--pgdata", &data])?.answer()?;
+        }
+        let path = format!("--repo1-path={}/{place}/{entry}", self.path);
+        let options =
+            [&path, &format!("--pg1-path={data}"), &format!("--lock-path={directory}"), "--no-online"];
+        let created = self.repository.run(&[&options[..], &["stanza-create"]].concat());
+        created.map(|_| entry).map_err(|error| unwritable(&error, &self.path))
     }
 }
 
@@ -60,22 +84,8 @@ impl Prefix for Bucket {
         Ok(names)
     }
 
-    /// Only the creation of a stanza writes a file in every version of pgBackRest. It needs a data directory.
     fn enter(&self, mark: &str, kind: &str) -> Result<String> {
-        let work = tempfile::Builder::new().prefix("mark-").rand_bytes(10).tempdir_in(&*VOLUME);
-        let work = work.context("the data volume cannot be written")?;
-        let directory = work.path().to_string_lossy();
-        let entry = format!("{kind}{}", directory.rsplit('-').next().unwrap_or_default());
-        let mut data = DATA.to_string_lossy().into_owned();
-        if !CONTROL.has()? {
-            data = format!("{directory}/empty");
-            initdb(&["--no-sync", "--no-locale", "--auth=reject", "--pgdata", &data])?.answer()?;
-        }
-        let path = format!("--repo1-path={}/owner/{mark}/{entry}", self.path);
-        let options =
-            [&path, &format!("--pg1-path={data}"), &format!("--lock-path={directory}"), "--no-online"];
-        let created = self.repository.run(&[&options[..], &["stanza-create"]].concat());
-        created.map(|_| entry).map_err(|error| unwritable(&error, &self.path))
+        self.create(&format!("owner/{mark}"), kind)
     }
 
     fn remove(&self, path: &str) -> Result<()> {

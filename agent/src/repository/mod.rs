@@ -6,6 +6,7 @@ pub mod claim;
 pub mod fetch;
 pub mod hand_over;
 pub mod marks;
+pub mod versions;
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};

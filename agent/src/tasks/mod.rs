@@ -1,5 +1,6 @@
 //! Answers the calls of the operator, in the container of PostgreSQL.
 
+mod archive;
 mod backup;
 pub mod places;
 mod reread;
@@ -55,6 +56,10 @@ fn answer(call: Call) -> Result<Value> {
         Call::FollowTakeover(owner) => json!(hand_over::follow(&owner)?),
         Call::Reload(wanted) => json!(configuration::reload(&wanted)?),
         Call::Join(term) => json!(consensus::join(term)?),
+        Call::Archive { closes } => json!(archive::run(closes)?),
+        Call::Serve(all, version) => {
+            json!(crate::repository::versions::mark(&Repository::of_instance(), &all, version)?)
+        }
         Call::Collations => json!(collations::survey(if access::can_close()? { POOLER } else { SUPERUSER })?),
     })
 }

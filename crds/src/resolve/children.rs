@@ -12,7 +12,9 @@ use super::placement::placement;
 use super::topology::{
     CellEtcd, cell_etcds, cell_root, etcd_tls, global_topology, internal_tls, managed_etcd,
 };
-use super::units::{UnitSource, in_root, is_own_root_empty, own_database, reader_cells, units};
+use super::units::{
+    UnitSource, in_root, is_own_root_empty, later_version, own_database, reader_cells, units,
+};
 use crate::kind::ChildKind;
 use crate::labels::{Component, Labels};
 use crate::v1alpha1::*;
@@ -40,7 +42,11 @@ pub fn children_without_shards(cluster: &MultigresCluster) -> Children {
     let units = units(resolver.spec);
     let roots = || [None].into_iter().chain(units.iter().map(Some));
     let cells = || resolver.spec.cells.templates.iter().filter(|_| is_managed(ChildKind::MultiCell));
-    let mut orchs = roots().filter(|_| is_managed(ChildKind::MultiOrch)).map(|unit| resolver.orch(unit));
+    let later: Vec<_> = roots().filter_map(|unit| later_version(resolver.spec, unit)).collect();
+    let with_shard = roots()
+        .filter(|unit| unit.is_none_or(|it| it.database.spec.version() == 1))
+        .chain(later.iter().map(Some));
+    let mut orchs = with_shard.filter(|_| is_managed(ChildKind::MultiOrch)).map(|unit| resolver.orch(unit));
     let global_etcd = || resolver.spec.global_topo_server.managed_spec.clone().unwrap_or_default();
     let etcds = cell_etcds(resolver.spec).filter(|_| is_managed(ChildKind::MultiCell));
     Children {
@@ -49,7 +55,7 @@ pub fn children_without_shards(cluster: &MultigresCluster) -> Children {
         admin: is_managed(ChildKind::MultiAdmin).then(|| resolver.admin()),
         orch: orchs.next(),
         unit_orchs: orchs.collect(),
-        cells: roots().flat_map(|unit| cells().map(move |cell| resolver.cell(cell, unit))).collect(),
+        cells: roots().flat_map(|unit| cells().flat_map(move |cell| resolver.cells(cell, unit))).collect(),
         shards: Vec::new(),
     }
 }
@@ -190,7 +196,8 @@ impl<'a> ChildResolver<'a> {
             placement: placement(template.placement.as_deref(), cell.spec.placement.as_deref()),
         };
         let names = unit.map(|source| source.unit.names(&self.name));
-        let database = unit.map(|source| source.database).or_else(|| own_database(self.spec));
+        let own = || own_database(self.spec).filter(|database| database.spec.version() == 1);
+        let database = unit.map(|source| source.database).or_else(own);
         let spec = MultiOrchSpec {
             cluster: self.name.clone(),
             unit: unit.map(|source| Box::new(source.unit.clone())),
@@ -212,8 +219,39 @@ impl<'a> ChildResolver<'a> {
         MultiOrch { metadata: self.metadata(spec.name(), &spec.labels()), spec, status: None }
     }
 
-    fn cell(&self, template: &CellTemplate, unit: Option<&UnitSource<'_>>) -> MultiCell {
-        let names = unit.map(|source| source.unit.names(&self.name));
+    /// The cell with the gateways. A later data version also has one without any, which writes the record of the cell before
+    /// these join its root.
+    fn cells(
+        &self,
+        template: &CellTemplate,
+        unit: Option<&UnitSource<'_>>,
+    ) -> impl Iterator<Item = MultiCell> + use<> {
+        let later = later_version(self.spec, unit);
+        let cell = self.cell(template, unit, later.as_ref().or(unit));
+        let of_version = later.map(|UnitSource { unit, .. }| {
+            let service = GatewayService { type_: Some(ServiceType::ClusterIP), ..GatewayService::default() };
+            let multi_gateway = Gateway {
+                replicas: 0,
+                autoscaled: None,
+                tls: None,
+                service,
+                ..cell.spec.multi_gateway.clone()
+            };
+            let name = unit.names(&self.name).cell(&template.name);
+            let spec = MultiCellSpec { unit: Some(Box::new(unit)), multi_gateway, ..cell.spec.clone() };
+            MultiCell { metadata: self.metadata(name, &spec.labels()), spec, status: None }
+        });
+        [cell].into_iter().chain(of_version)
+    }
+
+    fn cell(
+        &self,
+        template: &CellTemplate,
+        unit: Option<&UnitSource<'_>>,
+        root: Option<&UnitSource<'_>>,
+    ) -> MultiCell {
+        let [names, root] =
+            [unit.map(|it| &it.unit), root.map(|it| &it.unit)].map(|unit| Some(unit?.names(&self.name)));
         let mut multi_gateway = gateway(self.spec, Some(template), unit.map(|source| &source.database.spec));
         if unit.is_none() && is_own_root_empty(self.spec) {
             multi_gateway.replicas = 0;
@@ -221,14 +259,14 @@ impl<'a> ChildResolver<'a> {
         let readers = reader_cells(self.spec, unit);
         let nearest = readers.iter().find(|cell| **cell == template.name).or(readers.first());
         let has_reads = reads_port(&multi_gateway.service).is_some();
-        let topology = self.cell_topology(template, names.as_ref());
+        let topology = self.cell_topology(template, root.as_ref());
         let has_own_certificate =
             self.etcd_tls.as_ref().is_some_and(|own| self.global_topology.tls == Some(TopologyTls::of(own)));
         let spec = MultiCellSpec {
             cluster: self.name.clone(),
             cell: template.name.clone(),
             unit: unit.map(|source| Box::new(source.unit.clone())),
-            global_topology: in_root(&self.global_topology, names.as_ref()),
+            global_topology: in_root(&self.global_topology, root.as_ref()),
             plain_topology: has_own_certificate && topology.tls != self.global_topology.tls,
             topology,
             multi_gateway,

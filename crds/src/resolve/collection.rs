@@ -122,6 +122,15 @@ pub trait ChildType: HasKind + Collected {
     /// Settings that all pods of the cluster share.
     fn pods(&self) -> &PodSettings;
 
+    /// True for a shard of a data version that is replaced. It takes no part in the life of its cluster.
+    fn is_former(&self) -> bool
+    where
+        Self: 'static,
+    {
+        let shard = (self as &dyn std::any::Any).downcast_ref::<MultiShard>();
+        shard.is_some_and(|shard| shard.spec.standing == Some(Standing::Former))
+    }
+
     /// An existing child in the form in which it is resolved from a spec: without status, and not paused.
     #[must_use]
     fn into_resolved(self) -> Self;

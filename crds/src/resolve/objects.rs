@@ -85,8 +85,8 @@ pub fn each_object(cluster: &MultigresCluster, f: &mut dyn FnMut(ObjectOrigin, &
         if is_managed(ChildKind::MultiShard) {
             each_of_database(name, database, template, spec, f);
         }
-        each_unit(name, template, spec, &mut |group, unit| {
-            each_of_unit(unit, spec, &mut |kind, name| {
+        each_unit(name, template, spec, &mut |group, unit, has_orch| {
+            each_of_unit(unit, has_orch, spec, &mut |kind, name| {
                 f(ObjectOrigin::TableGroup { database, group }, kind, name);
             });
         });
@@ -106,7 +106,11 @@ pub fn each_child(cluster: &MultigresCluster, f: &mut dyn FnMut(ChildKind, &str)
             ChildKind::MultiOrch => {
                 f(kind, &names::orch(name));
                 for database in databases() {
-                    each_unit(name, database, spec, &mut |_, unit| f(kind, &unit.orch()));
+                    each_unit(name, database, spec, &mut |_, unit, has_orch| {
+                        if has_orch {
+                            f(kind, &unit.orch());
+                        }
+                    });
                 }
             }
             ChildKind::MultiCell => {
@@ -115,7 +119,7 @@ pub fn each_child(cluster: &MultigresCluster, f: &mut dyn FnMut(ChildKind, &str)
                 }
                 cells().for_each(|cell| f(kind, &names::cell(name, cell)));
                 for database in databases() {
-                    each_unit(name, database, spec, &mut |_, unit| {
+                    each_unit(name, database, spec, &mut |_, unit, _| {
                         cells().for_each(|cell| f(kind, &unit.cell(cell)));
                     });
                 }
@@ -147,29 +151,47 @@ fn each_shard(
     for (group, source) in table_groups(&template.spec).iter().enumerate() {
         for range in key_ranges(source.shards) {
             let (database, table_group) = (&template.name, source.name);
-            f(group, source, &names::Shard { cluster, database, table_group, shard: &range });
+            f(
+                group,
+                source,
+                &names::Shard {
+                    cluster,
+                    database,
+                    table_group,
+                    shard: &range,
+                    version: template.spec.version(),
+                },
+            );
         }
     }
 }
 
-/// Calls `f` with each unit of a database, and the index of its table group.
+/// Calls `f` with each unit of a database, the index of its table group, and true if it has orchestrators.
 fn each_unit(
     cluster: &str,
     template: &DatabaseTemplate,
     spec: &MultigresClusterSpec,
-    f: &mut dyn FnMut(usize, &names::Shard<'_>),
+    f: &mut dyn FnMut(usize, &names::Shard<'_>, bool),
 ) {
     each_shard(cluster, template, &mut |group, _, shard| {
+        if shard.version > 1 && is_unit(spec, &shard.first()) {
+            f(group, &shard.first(), false);
+        }
         if is_unit(spec, shard) {
-            f(group, shard);
+            f(group, shard, true);
         }
     });
 }
 
 /// The orchestrators and gateways of a unit.
-fn each_of_unit(unit: &names::Shard<'_>, spec: &MultigresClusterSpec, f: &mut dyn FnMut(&'static str, &str)) {
+fn each_of_unit(
+    unit: &names::Shard<'_>,
+    has_orch: bool,
+    spec: &MultigresClusterSpec,
+    f: &mut dyn FnMut(&'static str, &str),
+) {
     let cells = || spec.cells.templates.iter();
-    if section_is_managed(spec, ChildKind::MultiOrch) {
+    if has_orch && section_is_managed(spec, ChildKind::MultiOrch) {
         let name = unit.orch();
         orch_kinds(spec).for_each(|kind| f(kind, &name));
         cells().for_each(|cell| f("StatefulSet", &unit.multiorch(&cell.name)));
@@ -244,6 +266,7 @@ fn each_of_database(
         }
         of_shard("Secret", base.pgbackrest());
         if is_direct {
+            let mut base = if shard.version > 1 { shard.first().base() } else { base.clone() };
             of_shard("Service", base.primary());
             of_shard("Service", base.standbys());
             if direct_tls(spec, &template.spec, source).is_none() {
@@ -259,6 +282,10 @@ fn each_of_database(
             let mut base = shard.pool_base(&pool.name);
             for ordinal in 0..pool.fields.replicas() {
                 of_pool("Service", base.instance(ordinal));
+            }
+            if shard.version > 1 && pool.type_ == crate::v1alpha1::PoolType::Replica {
+                let mut first = shard.first().pool_base(&pool.name);
+                (0..pool.fields.replicas()).for_each(|ordinal| of_pool("Service", first.instance(ordinal)));
             }
             of_pool("StatefulSet", base.stateful_set());
             of_pool("Service", base.headless());

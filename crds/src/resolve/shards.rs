@@ -37,6 +37,7 @@ impl ChildResolver<'_> {
             database: &database.name,
             table_group: group.name,
             shard: &range,
+            version: spec.version(),
         };
         let labels = Labels::of_shard(&name);
         let metadata = self.metadata(name.name(), &labels);
@@ -47,6 +48,8 @@ impl ChildResolver<'_> {
             cluster: self.name.clone(),
             database: database.name.clone(),
             table_group: group.name.to_owned(),
+            data_version: spec.data_version.filter(|version| *version > 1),
+            standing: None,
             unit,
             global_topology: in_root(&self.global_topology, unit.then_some(&name)),
             database_record: None,
@@ -54,7 +57,7 @@ impl ChildResolver<'_> {
             password: self.password(database),
             backup: backup(self.spec, spec),
             restore_from: restore_from(database, &range, &self.name).map(Box::new),
-            import_from: spec.import_from.clone(),
+            import_from: spec.import_from.clone().filter(|_| name.version == 1),
             initdb: spec.initdb.clone(),
             extensions: spec.extensions.clone(),
             further_databases: spec.further_databases.clone(),
@@ -150,10 +153,10 @@ impl ChildResolver<'_> {
         group: &TableGroupSource<'_>,
     ) -> DatabaseRecord {
         let (cell, template) = clients_cell(self.spec, group);
+        let unit = Some(shard.names().first()).filter(|first| is_unit(self.spec, first));
         let Gateway { service, tls, replicas, .. } =
-            gateway(self.spec, template, shard.unit.then_some(&database.spec));
-        let name =
-            if shard.unit { shard.names().multigateway(cell) } else { names::multigateway(&self.name, cell) };
+            gateway(self.spec, template, unit.map(|_| &database.spec));
+        let name = unit.map_or_else(|| names::multigateway(&self.name, cell), |unit| unit.multigateway(cell));
         let mut cells: Vec<String> = group.pools.iter().map(|pool| pool.cell.to_owned()).collect();
         cells.sort();
         cells.dedup();

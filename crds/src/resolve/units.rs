@@ -1,6 +1,7 @@
 //! Decides which shards are units, with a topology root, gateways and orchestrators of their own.
 //!
-//! Every shard is a unit, except the only shard of the table group `default` of the default database.
+//! Every shard is a unit, except the first data version of the only shard of the table group `default` of the default database.
+//! Gateways outlive a data version: they keep the names of the first one, and join the root of the one that serves.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +31,7 @@ pub fn default_database(spec: &MultigresClusterSpec) -> Option<&str> {
 
 /// True if a shard of a cluster is a unit.
 pub fn is_unit(spec: &MultigresClusterSpec, shard: &names::Shard<'_>) -> bool {
-    !shard.is_default() || default_database(spec) != Some(shard.database)
+    shard.version > 1 || !shard.is_default() || default_database(spec) != Some(shard.database)
 }
 
 /// True if the table group `default` of a database has one shard.
@@ -42,7 +43,7 @@ pub fn has_default_shard(database: &DatabaseTemplateSpec) -> bool {
     groups.any(|group| group.name == defaults::TABLE_GROUP && group.partitioning.shards == 1)
 }
 
-/// The units of all databases, also of unmanaged ones.
+/// The units of all databases in their first data version, also of unmanaged ones.
 pub fn units(spec: &MultigresClusterSpec) -> Vec<UnitSource<'_>> {
     let mut units = Vec::new();
     for database in templates(spec) {
@@ -53,6 +54,7 @@ pub fn units(spec: &MultigresClusterSpec) -> Vec<UnitSource<'_>> {
                     database: &database.name,
                     table_group: group.name,
                     shard: &range,
+                    version: 1,
                 };
                 if is_unit(spec, &shard) {
                     units.push(UnitSource { unit: Unit::of(&shard), database });
@@ -61,6 +63,27 @@ pub fn units(spec: &MultigresClusterSpec) -> Vec<UnitSource<'_>> {
         }
     }
     units
+}
+
+/// The unit of a later data version that replaces a unit, or the shard in the cluster's own root.
+pub(super) fn later_version<'a>(
+    spec: &'a MultigresClusterSpec,
+    unit: Option<&UnitSource<'a>>,
+) -> Option<UnitSource<'a>> {
+    let database = unit
+        .map(|source| source.database)
+        .or_else(|| own_database(spec))
+        .filter(|it| it.spec.version() > 1)?;
+    let (table_group, shard) =
+        unit.map_or((defaults::TABLE_GROUP, defaults::ALL_KEYS), |it| (&it.unit.table_group, &it.unit.shard));
+    let names = names::Shard {
+        cluster: "",
+        database: &database.name,
+        table_group,
+        shard,
+        version: database.spec.version(),
+    };
+    Some(UnitSource { unit: Unit::of(&names), database })
 }
 
 /// Number of units, without listing them.

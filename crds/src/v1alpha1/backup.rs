@@ -240,14 +240,15 @@ impl S3Backup {
     }
 
     /// Prefix of the keys of a shard's backups. It depends on names alone, so that a cluster that is created again
-    /// finds them. Multigres keeps a repository in `multigres` below its prefix, so `shards` cannot be a part of one.
+    /// finds them. Multigres keeps a repository in `multigres` below its prefix, so `shards` and `versions` cannot be a part of one.
     pub fn shard_prefix(&self, shard: &names::Shard<'_>) -> String {
         let prefix = self.prefix(shard.cluster, shard.database);
-        if shard.is_default() {
+        let first = if shard.is_default() {
             prefix
         } else {
             [&prefix, "shards", shard.table_group, shard.shard].join("/")
-        }
+        };
+        if shard.version > 1 { format!("{first}/versions/{}", shard.version) } else { first }
     }
 }
 
@@ -346,6 +347,10 @@ pub struct RestoreFrom {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub database: Option<String>,
+    /// The `dataVersion` of the source. Default: the one that serves.
+    #[serde(default, rename = "dataVersion", skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 999_999))]
+    pub data_version: Option<i32>,
     /// Key range of the source, for example `0-inf`. Default: that of the shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 16))]

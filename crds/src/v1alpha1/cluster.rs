@@ -135,6 +135,9 @@ pub struct MultigresClusterSpec {
     /// While true, the operator changes nothing and elects no primary, and you can edit the cluster's objects by hand.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<bool>,
+    /// While true, the cluster runs no pod, and keeps its data. Other changes wait until it wakes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hibernated: Option<bool>,
     /// Replaces all pods, one at a time, whenever the value changes. Set it to the current time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restarted_at: Option<Time>,
@@ -210,6 +213,11 @@ impl MultigresClusterSpec {
     /// The database with a name.
     pub fn database(&self, name: &str) -> Option<&DatabaseTemplate> {
         self.databases.as_ref()?.templates.iter().find(|template| template.name == name)
+    }
+
+    /// True if the cluster is to run no pod.
+    pub fn is_hibernated(&self) -> bool {
+        self.hibernated == Some(true)
     }
 
     /// True if only a number of replicas starts a component that no database needs.

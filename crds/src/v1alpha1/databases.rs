@@ -207,7 +207,16 @@ pub struct DatabaseTemplateSpec {
     /// Backups of this database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backup>,
-    /// The backup from which the database is restored. Ignored once the database has data.
+    /// Raise it to replace the data under the same name: by `restoreFrom`, or by a copy in a later major version of
+    /// PostgreSQL. Set it back to return to the former data. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 999_999))]
+    pub data_version: Option<i32>,
+    /// Number of replaced data versions that stay, without pods. Older ones are removed. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 10))]
+    pub kept_data_versions: Option<i32>,
+    /// The backup from which a new database or a new `dataVersion` is restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore_from: Option<Box<RestoreFrom>>,
     /// A running PostgreSQL to import into the new database. Connection Secrets appear after the import.

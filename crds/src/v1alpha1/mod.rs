@@ -24,6 +24,7 @@ mod short;
 mod status;
 mod topo_server;
 mod unit;
+mod versions;
 mod volumes;
 
 pub use backup::*;
@@ -48,6 +49,7 @@ pub use roles::*;
 pub use status::*;
 pub use topo_server::*;
 pub use unit::*;
+pub use versions::*;
 pub use volumes::*;
 
 /// The version of the API in this module.

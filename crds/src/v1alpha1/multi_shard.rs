@@ -79,6 +79,13 @@ pub struct MultiShardSpec {
     #[schemars(length(min = 1, max = 16))]
     #[x_kube(validation = ("self == oldSelf", "shard cannot be changed"))]
     pub shard: String,
+    /// The `dataVersion` of the database. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 2, max = 999_999))]
+    pub data_version: Option<i32>,
+    /// `Next`: the shard gets its data, but no clients. `Former`: it is replaced, and runs no pod. Absent while it serves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standing: Option<super::Standing>,
     /// True if the shard has a topology root, gateways and orchestrators of its own. Its poolers then run as the shard
     /// `0-inf` of the table group `default`, the only one that Multigres v0.1.0 serves.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -370,6 +377,7 @@ impl MultiShardSpec {
             database: &self.database,
             table_group: &self.table_group,
             shard: &self.shard,
+            version: self.version(),
         }
     }
 
@@ -519,6 +527,12 @@ pub struct MultiShardStatus {
     /// Progress of `importFrom`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import: Option<ImportStatus>,
+    /// The schema with which an upgrade may have made the database read-only. The operator drops it if the shard serves again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fence: Option<String>,
+    /// The place in a bucket that names this data version as the one that serves. Empty once it was replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub serving_mark: Option<String>,
     /// Roles for applications and for the PostgreSQL exporter that can log in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1101))]

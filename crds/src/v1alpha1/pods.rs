@@ -98,6 +98,9 @@ pub struct PodSettings {
     #[serde(default, skip_serializing_if = "StringMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub object_labels: StringMap,
+    /// While true, the child runs no pod, and its objects stay as they are.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hibernated: bool,
     /// Only for a TopoServer: gives a member a new volume if the node of its local one is deleted or out of service.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replace_lost_members: bool,

@@ -65,6 +65,8 @@ pub const AVAILABLE: &str = "Available";
 pub const PROGRESSING: &str = "Progressing";
 /// Condition that is true while the operator cannot continue until a person acts.
 pub const STALLED: &str = "Stalled";
+/// Type of the condition that is true once an object that is to run no pod has none.
+pub const HIBERNATED: &str = "Hibernated";
 /// Condition of a cell, and of its cluster, that is true if the certificate of its gateway expires soon.
 pub const CERTIFICATE_EXPIRING: &str = "CertificateExpiring";
 /// Condition of a cluster that is true while its gateways can send a client to another database than the one it names.
@@ -236,6 +238,12 @@ pub struct DatabaseStatus {
     /// Backups, over all shards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupStatus>,
+    /// The versions of the data, once there are several or one is restored. Of the former ones, the last replaced is first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub data_versions: Vec<super::DataVersion>,
+    /// The highest `dataVersion` so far. New data needs a higher one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub highest_data_version: Option<i32>,
     /// Progress of `importFrom`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import: Option<ImportStatus>,

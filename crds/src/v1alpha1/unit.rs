@@ -25,6 +25,10 @@ pub struct Unit {
     /// Key range of the shard, for example `0-inf` or `80-inf`.
     #[schemars(length(min = 1, max = 16))]
     pub shard: String,
+    /// The `dataVersion` of the database. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 2, max = 999_999))]
+    pub data_version: Option<i32>,
 }
 
 impl Unit {
@@ -34,19 +38,27 @@ impl Unit {
             database: shard.database.to_owned(),
             table_group: shard.table_group.to_owned(),
             shard: shard.shard.to_owned(),
+            data_version: (shard.version > 1).then_some(shard.version),
         }
     }
 
     /// Names of the unit's objects.
     pub fn names<'a>(&'a self, cluster: &'a str) -> names::Shard<'a> {
-        names::Shard { cluster, database: &self.database, table_group: &self.table_group, shard: &self.shard }
+        names::Shard {
+            cluster,
+            database: &self.database,
+            table_group: &self.table_group,
+            shard: &self.shard,
+            version: self.data_version.unwrap_or(1),
+        }
     }
 }
 
 /// `orders` for the only shard of the table group `default`, and `orders/orders_tg/0-80` for others.
 impl fmt::Display for Unit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.names("").path().join("/"))
+        f.write_str(&self.names("").path().join("/"))?;
+        self.data_version.iter().try_for_each(|version| write!(f, " v{version}"))
     }
 }
 

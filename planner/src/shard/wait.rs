@@ -227,6 +227,9 @@ pub enum BackupWait {
     /// The cluster is paused.
     #[strum(to_string = "the cluster is paused")]
     Paused,
+    /// The cluster hibernates.
+    #[strum(to_string = "the cluster hibernates")]
+    Hibernated,
     /// The shard is not initialized.
     #[strum(to_string = "the database has no data yet")]
     NoData,
@@ -272,6 +275,7 @@ impl BackupWait {
     pub fn reason(&self) -> Reason {
         match self {
             Self::Paused => Reason::Paused,
+            Self::Hibernated => Reason::Stopped,
             Self::NoData => Reason::Unavailable,
             Self::Foreign { reason, .. } => *reason,
             Self::ServerAway => Reason::RepositoryUnusable,

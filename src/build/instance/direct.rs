@@ -14,17 +14,21 @@ const ISSUED: &str = "postgresql";
 
 /// `host:port` of all instances that can be the primary, separated by commas. None without direct access.
 pub fn hosts(shard: &MultiShard) -> Option<String> {
-    let mut hosts = shard.spec.has_direct_access().then(|| voters(shard))?;
+    let mut hosts = shard.spec.has_direct_access().then(|| named(shard, shard.spec.names().first()))?;
     // The handover of a primary that leaves may wait for hours.
     let primary = shard.status.as_ref().and_then(|status| status.primary.as_ref()).map(|pod| shard.host(pod));
-    hosts.extend(primary.filter(|primary| !hosts.contains(primary)));
+    hosts.extend(primary.filter(|primary| !voters(shard).contains(primary)));
     Some(hosts.iter().map(|host| format!("{host}:{POSTGRES}")).collect::<Vec<_>>().join(","))
 }
 
 /// Host names of the instances that the spec lets vote.
 pub fn voters(shard: &MultiShard) -> Vec<String> {
+    named(shard, shard.spec.names())
+}
+
+fn named(shard: &MultiShard, names: names::Shard<'_>) -> Vec<String> {
     let voters = shard.spec.voting_pools().flat_map(|pool| {
-        let set = shard.spec.names().pool(&pool.name);
+        let set = names.pool(&pool.name);
         (0..pool.replicas).map(move |at| shard.host(&names::instance(&set, at)))
     });
     voters.collect()

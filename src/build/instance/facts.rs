@@ -53,6 +53,8 @@ pub fn of(shard: &MultiShard, env: &Environment, known: &ShardFacts) -> Facts {
             .collect(),
         leader: known.leader.clone(),
         order: status.map_or_default(|status| status.collations.clone()),
+        resets_password: known.has_other_versions
+            && status.is_some_and(|it| it.serving_writes != Truth::True),
         accepts_other_order: spec.accept_collation_change == Some(true),
     }
 }

@@ -23,7 +23,7 @@ use crate::cli::Exit;
 use crate::clock::time_of_day;
 
 /// Field manager of these changes.
-const MANAGER: &str = "kubectl-multigres";
+pub const MANAGER: &str = "kubectl-multigres";
 
 /// Replace every pod of a cluster, one at a time
 ///

@@ -100,7 +100,10 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     if args.target.database.is_some() {
         args.target.database_of(&cluster)?;
     }
-    let (started, selector) = (Timestamp::now(), selector(args));
+    let statuses = cluster.status.iter().flat_map(|status| status.databases.values());
+    let versions: BTreeSet<i32> =
+        statuses.flat_map(|it| &it.data_versions).map(|it| it.number).filter(|it| *it > 1).collect();
+    let (started, selector) = (Timestamp::now(), selector(args, &versions));
     let pods = session.api::<Pod>().list(&ListParams::default().labels(&selector)).await.map_err(failed)?;
     let component = args.component.as_deref();
     let sources: Vec<Source> = pods.items.iter().flat_map(|pod| wanted(pod, component)).collect();
@@ -141,16 +144,26 @@ fn check_range(cluster: &MultigresCluster, database: Option<&str>, range: &str) 
 }
 
 /// Labels of the pods whose logs are shown.
-fn selector(args: &Args) -> String {
+fn selector(args: &Args, versions: &BTreeSet<i32>) -> String {
     let Args { target, table_group, shard, component, .. } = args;
     let wanted = [
         (labels::CLUSTER, Some(&target.cluster)),
         (labels::DATABASE, target.database.as_ref()),
         (labels::TABLE_GROUP, table_group.as_ref()),
-        (labels::SHARD, shard.as_ref()),
     ];
+    let of_shard = shard.as_ref().map(|shard| {
+        let label = |&version: &i32| {
+            multigres_crds::names::Shard { cluster: "", database: "", table_group: "", shard, version }
+                .label()
+        };
+        format!(
+            "{} in ({})",
+            labels::SHARD,
+            Vec::from_iter([&1].into_iter().chain(versions).map(label)).join(",")
+        )
+    });
     let wanted = wanted.into_iter().filter_map(|(label, value)| Some(format!("{label}={}", value?)));
-    wanted.chain(component.as_deref().map(of_component)).collect::<Vec<_>>().join(",")
+    wanted.chain(of_shard).chain(component.as_deref().map(of_component)).collect::<Vec<_>>().join(",")
 }
 
 /// Components whose program also runs under another label.
@@ -309,7 +322,7 @@ mod tests {
             (&["shop"][..], "multigres.com/cluster=shop"),
             (
                 &["shop/orders", "--shard", "0-inf"],
-                "multigres.com/cluster=shop,multigres.com/database=orders,multigres.com/shard=0-inf",
+                "multigres.com/cluster=shop,multigres.com/database=orders,multigres.com/shard in (0-inf)",
             ),
             (&["shop", "--table-group", "big"], "multigres.com/cluster=shop,multigres.com/tablegroup=big"),
             (
@@ -326,7 +339,7 @@ mod tests {
             ),
         ] {
             let command = Command::try_parse_from(["logs"].iter().chain(arguments)).unwrap();
-            assert_eq!(selector(&command.args), expected);
+            assert_eq!(selector(&command.args, &BTreeSet::new()), expected);
         }
         assert!(Command::try_parse_from(["logs", "shop", "--component", "etc"]).is_err());
     }

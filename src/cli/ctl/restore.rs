@@ -1,4 +1,4 @@
-//! `restore`: writes the manifest of a new cluster that is restored from a backup.
+//! `restore`: restores a database under its name, or as a new cluster.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -7,36 +7,39 @@ use anyhow::bail;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
-use multigres_crds::v1alpha1::{MultigresCluster, RestoreFrom, RestoreTarget};
+use multigres_crds::v1alpha1::{
+    DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec, RestoreFrom, RestoreTarget,
+};
 use multigres_webhooks::report::quote;
 use serde_json::Value;
 
-use super::print_line;
 use super::session::{Session, failed};
 use super::successor::{self, Outcome, Proposal};
 use super::target::Target;
+use super::{exchange, print_line};
 use crate::cli::{Exit, UNUSABLE};
 
-/// Restore a database as a new cluster
+/// Restore a database to an earlier moment
 ///
-/// Writes the manifest of a new cluster with the settings of the old one, and shows what it would do. All shards of the
-/// database are restored; with several, the only target is --time. The old cluster is only read.
+/// Shows the edit that replaces its data, and what that would do. Clients keep their host and their Secrets, and the former
+/// data is kept. All shards of the database are restored; with several, the only target is --time.
 ///
-/// Check the manifest for settings that two clusters cannot share, such as host names.
+/// With --to, writes the manifest of a new cluster instead, and only reads the old one. Check it for settings that two
+/// clusters cannot share, such as host names.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
     #[arg(value_name = "CLUSTER/DATABASE")]
     source: Target,
-    /// Name of the new cluster
+    /// Restore into a new cluster with this name
     #[arg(long, value_name = "NAME")]
-    to: String,
+    to: Option<String>,
     #[command(flatten)]
     moment: Moment,
     /// File for the manifest. Default: the name of the new cluster with .yaml
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE", requires = "to")]
     output: Option<PathBuf>,
-    /// Create the cluster too
+    /// Make the edit, or create the cluster
     #[arg(short, long)]
     yes: bool,
 }
@@ -72,13 +75,24 @@ impl Moment {
 pub async fn run(session: &Session, args: &Args) -> Exit {
     let cluster = session.cluster(&args.source.cluster).await?;
     let database = args.source.database_of(&cluster)?;
-    if session.api::<MultigresCluster>().get_opt(&args.to).await.map_err(failed)?.is_some() {
+    let target = args.moment.target();
+    let Some(to) = &args.to else {
+        // A copy is refreshed from its source, unless a moment of its own past is meant.
+        let edit = |spec: &mut DatabaseTemplateSpec| {
+            let former = spec.restore_from.take().filter(|from| target.is_none() && from.target.is_none());
+            spec.restore_from =
+                former.or_else(|| Some(Box::new(RestoreFrom { target, ..RestoreFrom::default() })));
+        };
+        return exchange::run(session, &cluster, &database, args.yes, edit).await;
+    };
+    if session.api::<MultigresCluster>().get_opt(to).await.map_err(failed)?.is_some() {
         bail!(
-            "there is a cluster {} already; a backup never replaces data, so name a new one",
-            quote(&args.to)
+            "there is a cluster {} already; name a new one, or leave out --to to replace the data",
+            quote(to)
         );
     }
-    let manifest = manifest(&cluster, &database, &args.to, args.moment.target().as_ref())?;
+    let manifest =
+        manifest(&cluster, session.written(&args.source.cluster).await?, &database, to, target.as_ref())?;
     let proposal = Proposal { manifest, file: args.output.as_deref(), purpose: "restore the database" };
     match proposal.carry_out(session, args.yes).await? {
         Outcome::Refused => return Ok(ExitCode::from(UNUSABLE)),
@@ -86,23 +100,21 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         Outcome::Created => {}
     }
     let options = session.options();
-    print_line(&format!(
-        "to follow the restore, run: kubectl multigres status {} --watch{options}",
-        args.to
-    ))?;
+    print_line(&format!("to follow the restore, run: kubectl multigres status {to} --watch{options}"))?;
     Ok(ExitCode::SUCCESS)
 }
 
 /// The manifest of a cluster like the old one, but with only the restored database.
 fn manifest(
     cluster: &MultigresCluster,
+    written: MultigresClusterSpec,
     database: &str,
     name: &str,
     target: Option<&RestoreTarget>,
 ) -> anyhow::Result<Value> {
     let from =
         RestoreFrom { cluster: Some(cluster.name_any()), target: target.cloned(), ..RestoreFrom::default() };
-    successor::manifest(cluster, database, name, |spec| spec.restore_from = Some(Box::new(from)))
+    successor::manifest(cluster, written, database, name, |spec| spec.restore_from = Some(Box::new(from)))
 }
 
 #[cfg(test)]
@@ -117,7 +129,8 @@ mod tests {
             serde_saphyr::from_str(include_str!("../../../tests/samples/proposal-cluster.yaml")).unwrap();
         cluster.spec.paused = Some(true);
         let moment = Moment { lsn: Some("0/3000000".to_owned()), ..Moment::default() };
-        let restored = manifest(&cluster, "users_db", "again", moment.target().as_ref()).unwrap();
+        let restored =
+            manifest(&cluster, cluster.spec.clone(), "users_db", "again", moment.target().as_ref()).unwrap();
 
         let expected = json!({ "cluster": "example-multigres-cluster", "target": { "lsn": "0/3000000" } });
         assert_eq!(restored["metadata"]["name"], "again");
@@ -129,7 +142,9 @@ mod tests {
         assert_eq!(cell["rootPath"], "/multigres/us-east-1-again");
 
         assert_eq!(Moment::default().target(), None);
-        assert!(manifest(&cluster, "users_db", "example-multigres-cluster", None).is_err());
+        assert!(
+            manifest(&cluster, cluster.spec.clone(), "users_db", "example-multigres-cluster", None).is_err()
+        );
     }
 
     #[test]
@@ -140,7 +155,7 @@ mod tests {
         cluster.spec.cells.templates[0].spec.multi_gateway = serde_json::from_value(exposed).unwrap();
         for default_database in [Some("other"), None] {
             cluster.spec.databases.as_mut().unwrap().default_database = default_database.map(str::to_owned);
-            let restored = manifest(&cluster, "production_db", "again", None).unwrap();
+            let restored = manifest(&cluster, cluster.spec.clone(), "production_db", "again", None).unwrap();
             let databases = &restored["spec"]["databases"];
             let groups = databases["templates"][0]["spec"]["tableGroups"].as_array().unwrap();
             assert_eq!(

@@ -92,11 +92,24 @@ impl Session {
         self.connection.given()
     }
 
-    /// The shards of a database.
+    /// The shards of the data version of a database that serves.
     pub async fn shards(&self, cluster: &str, database: &str) -> anyhow::Result<Vec<MultiShard>> {
         let shards = self.api::<MultiShard>().list(&ListParams::default()).await.map_err(failed)?;
-        let is_of = |shard: &MultiShard| shard.spec.cluster == cluster && shard.spec.database == database;
+        let is_of = |shard: &MultiShard| {
+            shard.spec.cluster == cluster && shard.spec.database == database && shard.spec.is_published()
+        };
         Ok(shards.items.into_iter().filter(is_of).collect())
+    }
+
+    /// The spec of a cluster in the form in which it is stored, which may be the short one.
+    pub async fn written(
+        &self,
+        name: &str,
+    ) -> anyhow::Result<multigres_crds::v1alpha1::MultigresClusterSpec> {
+        let objects = kube::core::Request::new(MultigresCluster::url_path(&(), Some(&self.namespace)));
+        let stored = self.send(objects.get(name, &kube::api::GetParams::default())).await?.object()?;
+        // Unlike the trait, this function writes nothing out.
+        Ok(multigres_crds::v1alpha1::MultigresClusterSpec::deserialize(&stored["spec"])?)
     }
 
     /// The objects of a kind in the namespace.

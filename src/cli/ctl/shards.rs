@@ -83,7 +83,7 @@ impl ShardChoice {
 fn complete(cluster: &MultigresCluster, database: &str, mut shards: Vec<MultiShard>) -> Vec<MultiShard> {
     shards.retain(|shard| shard.metadata.deletion_timestamp.is_none());
     for wanted in resolve::shards(cluster).filter(|shard| shard.spec.database == database) {
-        if shards.iter().all(|shard| shard.metadata.name != wanted.metadata.name) {
+        if shards.iter().all(|shard| title(&shard.spec) != title(&wanted.spec)) {
             shards.push(wanted);
         }
     }

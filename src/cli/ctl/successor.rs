@@ -7,7 +7,9 @@ use std::path::Path;
 use anyhow::{Context, bail, ensure};
 use kube::{Resource, ResourceExt};
 use multigres_crds::resolve;
-use multigres_crds::v1alpha1::{Backup, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster};
+use multigres_crds::v1alpha1::{
+    Backup, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec,
+};
 use multigres_webhooks::report::quote;
 use serde_json::{Value, json};
 
@@ -33,11 +35,28 @@ pub enum Outcome {
 }
 
 impl Proposal<'_> {
+    fn file(&self) -> std::path::PathBuf {
+        let default =
+            || format!("{}.yaml", self.manifest["metadata"]["name"].as_str().unwrap_or_default()).into();
+        self.file.map_or_else(default, Path::to_owned)
+    }
+
+    /// Writes a later manifest into the file, unless that was edited. Returns true if it has.
+    pub fn update(&self, later: Value) -> anyhow::Result<bool> {
+        let (mut written, mut text) = (Vec::new(), Vec::new());
+        yaml::write(std::slice::from_ref(&self.manifest), &mut written)?;
+        yaml::write(&[later], &mut text)?;
+        let is_ours = fs::read(self.file()).is_ok_and(|found| found == written || found == text);
+        if is_ours {
+            fs::write(self.file(), text).with_context(|| self.file().display().to_string())?;
+        }
+        Ok(is_ours)
+    }
+
     /// Writes the manifest, shows its plan, and creates the cluster if the user wants that.
-    pub async fn carry_out(self, session: &Session, is_wanted: bool) -> anyhow::Result<Outcome> {
-        let default = format!("{}.yaml", self.manifest["metadata"]["name"].as_str().unwrap_or_default());
-        let file = self.file.unwrap_or(Path::new(&default)).to_owned();
-        write_new(&file, self.manifest)?;
+    pub async fn carry_out(&self, session: &Session, is_wanted: bool) -> anyhow::Result<Outcome> {
+        let file = self.file();
+        write_new(&file, self.manifest.clone())?;
         print_line(&format!("{} has the manifest", file.display()))?;
         if plan::show(session, std::slice::from_ref(&file)).await? == UNUSABLE {
             return Ok(Outcome::Refused);
@@ -74,21 +93,22 @@ fn write_new(file: &Path, manifest: Value) -> anyhow::Result<()> {
     }
 }
 
-/// The manifest of a cluster like the old one, but with only this database. `fill` says where its data comes from.
+/// The manifest of a cluster like the old one, but with only this database. `spec` is that of the old one as it was written, and
+/// `fill` says where the data comes from.
 pub fn manifest(
     cluster: &MultigresCluster,
+    mut spec: MultigresClusterSpec,
     database: &str,
     name: &str,
     fill: impl FnOnce(&mut DatabaseTemplateSpec),
 ) -> anyhow::Result<Value> {
-    let mut spec = cluster.spec.clone();
     if cluster.name_any() == name {
         bail!("{} is the old cluster; give the new one another name", quote(name));
     }
     // These settings only concern the old cluster.
     (spec.paused, spec.restarted_at, spec.force_rollout_at, spec.workload_revision) =
         (None, None, None, None);
-    spec.switchover = None;
+    (spec.switchover, spec.hibernated) = (None, None);
     forget_recovery(&mut spec.backup);
     let databases = spec.databases.get_or_insert_default();
     databases.templates.retain(|template| template.name == database);
@@ -105,7 +125,7 @@ pub fn manifest(
         }
     }
     if let Some(DatabaseTemplate { spec, .. }) = databases.templates.first_mut() {
-        (spec.restore_from, spec.import_from) = (None, None);
+        (spec.restore_from, spec.import_from, spec.data_version) = (None, None, None);
         forget_recovery(&mut spec.backup);
         // Clients of the old database must not reach the new one.
         if let Some(service) = &mut spec.primary_service {
@@ -126,14 +146,31 @@ pub fn manifest(
         "apiVersion": MultigresCluster::api_version(&()),
         "kind": MultigresCluster::kind(&()),
         "metadata": { "name": name, "namespace": cluster.namespace() },
-        "spec": spec,
+        "spec": without_blanks(json!(spec)),
     }))
 }
 
-/// Removes the settings with which the new cluster would start from backups that it finds, and not from the old cluster.
+/// Removes the blanks that stand for absent fields of the short form.
+pub fn without_blanks(value: Value) -> Value {
+    let is_blank = |field: &str, value: &Value| match field {
+        "cell" | "rootPath" => *value == json!(""),
+        "cells" | "globalTopoServer" => *value == json!({}),
+        _ => false,
+    };
+    match value {
+        Value::Array(items) => items.into_iter().map(without_blanks).collect(),
+        Value::Object(fields) => {
+            let fields = fields.into_iter().map(|(field, value)| (field, without_blanks(value)));
+            fields.filter(|(field, value)| !is_blank(field, value)).collect()
+        }
+        other => other,
+    }
+}
+
+/// Removes the settings about the repository of the old cluster. With `ifExists`, the manifest outlives that cluster.
 fn forget_recovery(backup: &mut Option<Backup>) {
     if let Some(backup) = backup {
-        (backup.if_exists, backup.take_over_from, backup.accept_gap_at) = (None, None, None);
+        (backup.take_over_from, backup.accept_gap_at) = (None, None);
         backup.filesystem.iter_mut().for_each(|volume| volume.persistent_volume_name = None);
     }
     // Admission refuses an empty section.
@@ -145,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_successor_inherits_no_recovery_or_takeover() {
+    fn a_successor_keeps_the_short_form_and_finds_its_own_backups() {
         let bucket = json!({"bucket": "b", "region": "r"});
         let of_database = json!({"instances": 3, "storage": "1Gi", "backup": {"ifExists": "Restore"}});
         let spec = json!({
@@ -153,9 +190,12 @@ mod tests {
             "databases": {"templates": [{"name": "app", "spec": of_database}]},
         });
         let cluster = serde_json::from_value(json!({"metadata": {"name": "c"}, "spec": spec})).unwrap();
-        let spec = manifest(&cluster, "app", "again", |_| {}).unwrap()["spec"].take();
-        assert_eq!(spec["backup"], json!({"s3": bucket}));
-        assert_eq!(spec["databases"]["templates"][0]["spec"].get("backup"), None);
+        let written = MultigresClusterSpec::deserialize(&spec).unwrap();
+        let again = manifest(&cluster, written, "app", "again", |_| {}).unwrap();
+        assert_eq!(
+            again["spec"],
+            json!({"backup": {"s3": bucket, "ifExists": "Restore"}, "databases": spec["databases"]})
+        );
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `upgrade`: moves a database to a new cluster with another major version of PostgreSQL.
+//! `upgrade`: copies a database into a later major version of PostgreSQL, under its name or as a new cluster.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context, bail, ensure};
 use kube::ResourceExt;
 use multigres_crds::labels::APPROVE;
-use multigres_crds::resolve::{self, image_tag};
+use multigres_crds::resolve;
 use multigres_crds::v1alpha1::{
     DatabaseTemplateSpec, ImportFrom, ImportMethod, ImportStatus, ImportStep, MultigresCluster, STALLED,
     condition,
@@ -18,15 +18,17 @@ use serde_json::json;
 use super::session::{Session, failed};
 use super::successor::{self, Outcome, Proposal};
 use super::target::Target;
-use super::{INTERRUPTED, change, follow, print_line};
+use super::{INTERRUPTED, change, exchange, follow, print_line};
 use crate::cli::{Exit, UNUSABLE};
 use crate::status::progress::import_bar;
 
-/// Move a database to a new cluster with a newer major version of PostgreSQL
+/// Upgrade a database to a later major version of PostgreSQL
 ///
-/// Writes the manifest of a new cluster with the settings of the old one, and shows what it would do. The new database
-/// follows the old one by logical replication. At the cutover, the old one becomes read-only, and clients move to the
-/// connection Secrets of the new cluster. The old database stays, without the later writes.
+/// Shows the edit, and what it would do. New instances follow the old ones by logical replication, and then take over. Clients
+/// keep their host and their Secrets, and the old data is kept.
+///
+/// With --to, writes the manifest of a new cluster instead. At the cutover, the old database becomes read-only, and clients
+/// must move to the connection Secrets of the new cluster.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// CLUSTER/DATABASE, or only CLUSTER if it has a single database
@@ -35,13 +37,13 @@ pub struct Args {
     /// The new image of PostgreSQL, for example postgres:18.7
     #[arg(long)]
     image: String,
-    /// Name of the new cluster. Default: that of the old one with the major version, for example shop-pg17
+    /// Copy into a new cluster with this name
     #[arg(long, value_name = "NAME")]
     to: Option<String>,
     /// File for the manifest. Default: the name of the new cluster with .yaml
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE", requires = "to")]
     output: Option<PathBuf>,
-    /// Create the cluster, wait for the copy, and cut over. After an interruption, the same command continues
+    /// Make the edit. With --to: create the cluster, wait for the copy, and cut over. After an interruption, the same command continues
     #[arg(short, long)]
     yes: bool,
 }
@@ -56,12 +58,23 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
          copy each database with pg_dump",
         quote(&database)
     );
-    let name = args.to.clone().unwrap_or_else(|| new_name(&old.name_any(), &args.image));
+    let Some(name) = args.to.clone() else {
+        return exchange::run(session, &old, &database, args.yes, |spec| upgraded(spec, &args.image)).await;
+    };
     let from = ImportFrom {
         method: Some(ImportMethod::Logical),
         cluster: Some(old.name_any()),
         ..ImportFrom::default()
     };
+    let written = session.written(&args.source.cluster).await?;
+    let manifest = |cutover| {
+        successor::manifest(&old, written.clone(), &database, &name, |spec| {
+            upgraded(spec, &args.image);
+            spec.import_from = Some(Box::new(ImportFrom { cutover, ..from.clone() }));
+        })
+    };
+    let proposal =
+        Proposal { manifest: manifest(None)?, file: args.output.as_deref(), purpose: "start the copy" };
     if let Some(mut new) = session.api::<MultigresCluster>().get_opt(&name).await.map_err(failed)? {
         let is_begun = import_of(&mut new, &database)
             .is_some_and(|own| ImportFrom { exclude: None, ..own.request() } == from);
@@ -77,8 +90,6 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         }
         ensure!(args.yes, "the upgrade to cluster {} has begun; to continue it, add --yes", quote(&name));
     } else {
-        let manifest = successor::manifest(&old, &database, &name, |spec| upgraded(spec, &args.image, from))?;
-        let proposal = Proposal { manifest, file: args.output.as_deref(), purpose: "start the copy" };
         match proposal.carry_out(session, args.yes).await? {
             Outcome::Refused => return Ok(ExitCode::from(UNUSABLE)),
             Outcome::Shown => return Ok(ExitCode::SUCCESS),
@@ -91,6 +102,9 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
         return Ok(ExitCode::from(INTERRUPTED));
     }
     cut_over(session, &name, &database).await?;
+    if !proposal.update(manifest(Some(true))?)? {
+        print_line("add cutover: true to importFrom in your manifest")?;
+    }
     let Some(done) = reach(session, &name, &database, |step| step == ImportStep::Done).await? else {
         eprintln!("the cutover continues");
         return Ok(ExitCode::from(INTERRUPTED));
@@ -105,20 +119,8 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The name of the old cluster, with the major version in place of an earlier one.
-fn new_name(cluster: &str, image: &str) -> String {
-    let base = cluster
-        .rsplit_once("-pg")
-        .filter(|(_, major)| major.parse::<u8>().is_ok())
-        .map_or(cluster, |(base, _)| base);
-    let major = image_tag(image).and_then(|tag| tag.split(|c: char| !c.is_ascii_digit()).next());
-    major
-        .filter(|major| major.len() == 2)
-        .map_or_else(|| format!("{cluster}-new"), |major| format!("{base}-pg{major}"))
-}
-
-/// Gives every pool of a database the image, and the database its source.
-fn upgraded(spec: &mut DatabaseTemplateSpec, image: &str, from: ImportFrom) {
+/// Gives every pool of a database the image, and removes an earlier source.
+fn upgraded(spec: &mut DatabaseTemplateSpec, image: &str) {
     let short = spec.pools.iter_mut().flat_map(|cell| [&mut cell.primary, &mut cell.replica]).flatten();
     let full = spec.table_groups.iter_mut().flat_map(|group| &mut group.shard_template.pools);
     for container in short.map(|pool| &mut pool.postgres).chain(full.map(|pool| &mut pool.postgres)).flatten()
@@ -129,7 +131,7 @@ fn upgraded(spec: &mut DatabaseTemplateSpec, image: &str, from: ImportFrom) {
     (images.postgres, images.postgres_major) = (Some(image.to_owned()), None);
     // The import creates the versions of the new image.
     spec.extensions.iter_mut().for_each(|extension| extension.version = None);
-    spec.import_from = Some(Box::new(from));
+    spec.restore_from = None;
 }
 
 fn import_of<'c>(cluster: &'c mut MultigresCluster, database: &str) -> Option<&'c mut ImportFrom> {
@@ -146,7 +148,10 @@ async fn cut_over(session: &Session, name: &str, database: &str) -> anyhow::Resu
     if new.spec == old.spec {
         return Ok(());
     }
-    let templates = new.spec.databases.as_ref().map(|databases| &databases.templates);
+    let mut written = MultigresCluster { spec: session.written(name).await?, ..old.clone() };
+    import_of(&mut written, database).context("importFrom was removed")?.cutover = Some(true);
+    let templates =
+        successor::without_blanks(json!(written.spec.databases.map(|databases| databases.templates)));
     let mut patch = json!({ "spec": { "databases": { "templates": templates } } });
     // The source may demand approval, even if this cluster does not.
     patch["metadata"] = json!({ "annotations": { APPROVE: plan::id(&old.spec, &new.spec, false) } });
@@ -191,29 +196,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_new_cluster_is_named_after_its_version() {
-        for (cluster, image, expected) in [
-            ("shop", "postgres:17.7-trixie", "shop-pg17"),
-            ("shop-pg15", "registry:5000/postgres:17", "shop-pg17"),
-            ("shop-pgx", "postgres:17", "shop-pgx-pg17"),
-            ("shop", "pgctld:v0.1.0", "shop-new"),
-        ] {
-            assert_eq!(new_name(cluster, image), expected);
-        }
-    }
-
-    #[test]
     fn every_pool_gets_the_new_image_and_no_former_source() {
         let old: MultigresCluster =
             serde_saphyr::from_str(include_str!("../../../tests/samples/every-field.yaml")).unwrap();
-        let from = ImportFrom { cluster: Some("old".to_owned()), ..ImportFrom::default() };
         for template in &old.spec.databases.as_ref().unwrap().templates {
-            let fill = |spec: &mut DatabaseTemplateSpec| upgraded(spec, "postgres:17", from.clone());
-            let new = serde_json::from_value(successor::manifest(&old, &template.name, "new", fill).unwrap())
-                .unwrap();
+            let fill = |spec: &mut DatabaseTemplateSpec| upgraded(spec, "postgres:17");
+            let new = serde_json::from_value(
+                successor::manifest(&old, old.spec.clone(), &template.name, "new", fill).unwrap(),
+            )
+            .unwrap();
             let shard = resolve::shards(&new).next().unwrap().spec;
             assert!(shard.pools.iter().all(|pool| pool.postgres.image == "postgres:17"), "{}", template.name);
-            assert_eq!((shard.restore_from, shard.import_from.as_deref()), (None, Some(&from)));
+            assert_eq!((shard.restore_from, shard.import_from), (None, None));
         }
     }
 }

@@ -11,6 +11,7 @@ use multigres_planner::Reason;
 
 use super::finalizer::{self, Finalization};
 use super::objects::{Application, apply_keeping, prune_objects};
+use super::rest;
 use super::roots::{self, Standing};
 use super::volumes::retention::Holder;
 use super::wanted::Wanted;
@@ -20,11 +21,12 @@ use super::{
 use crate::build::Manifest;
 use crate::controllers::runtime::context::Error;
 use crate::controllers::runtime::controller::Controlled;
-use crate::controllers::runtime::intervals::cache_poll;
+use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL, cache_poll};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::{Circumstances, ConditionState, Survey, Trouble, child_conditions, conditions};
 use crate::topology::RecordWrite;
+use multigres_crds::v1alpha1::{IMPORTED, RECOVERED};
 
 impl<K: Child> Controlled for K {
     type Context = ContextWith<K::Memory>;
@@ -94,6 +96,13 @@ async fn reconcile<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<O
         return finalize(child, cx).await;
     }
     let built = child.manifests(cx, &agent::environment(child, cx));
+    if rest::is_due(child, cx) {
+        return stop(child, cx, &built).await;
+    } else if rest::wake(child, cx).await.inspect_err(|it| tracing::warn!(it.message, "not started"))
+        != Ok(false)
+    {
+        return Ok(Some(FAST_POLL_INTERVAL));
+    }
     let standing = if child.paused() { Standing::Owner } else { roots::claim(child, cx).await };
     let unsecured = match Holder::of(cx, &ObjectKey::of(child)) {
         Some(holder) => holder.secure(cx).await.err(),
@@ -130,6 +139,31 @@ async fn reconcile<K: Child>(child: &K, cx: &ContextWith<K::Memory>) -> Result<O
     let status_delay = write_status(child, cx, &survey, findings, report, certificate).await?;
     let next_poll = [poll, status_delay, cache_poll(&uncached)].into_iter().flatten().min();
     Ok(Some(cx.next_reconciliation(K::KIND, child.uid_str(), &troubles, next_poll)))
+}
+
+/// Stops the pods of a child. Its objects stay as they are.
+async fn stop<K: Child>(
+    child: &K,
+    cx: &ContextWith<K::Memory>,
+    built: &[Manifest],
+) -> Result<Option<Duration>, Error> {
+    let stopped = async {
+        if let Some(holder) = Holder::of(cx, &ObjectKey::of(child)) {
+            holder.secure(cx).await?;
+        }
+        rest::stop(child, cx).await
+    };
+    let left = stopped.await.unwrap_or_else(|trouble| Some(trouble.message));
+    let (poll, observed_generation) = (left.as_ref().map(|_| POLL_INTERVAL), child.meta().generation);
+    let current = rest::conditions(left.map(|left| (Reason::Stopping, left)));
+    let mut conditions = conditions(child.conditions(), observed_generation, &cx.clock.now(), current);
+    // They are the only record of where the data has come from.
+    let origins = ["Restored", RECOVERED, IMPORTED];
+    conditions.extend(child.conditions().iter().filter(|it| origins.contains(&it.type_.as_str())).cloned());
+    let internal_certificate = child.internal_certificate().cloned();
+    let parts = StatusParts { observed_generation, conditions, internal_certificate, waiting_for: None };
+    let status = child.status_from(&Survey::of(built, |_| None), child.lasting_findings(), parts);
+    Ok(cx.write_status(child, child.status(), &status).await?.or(poll))
 }
 
 /// Removes the topology record and the finalizer of a child that is being deleted. Garbage collection deletes its

@@ -55,8 +55,15 @@ pub fn secrets_digest(shard: &MultiShard, cx: &Context, ca: Option<&str>, names:
     Some(hasher.finish())
 }
 
-/// The other shards of a shard's database.
+/// The other shards of a shard's data version.
 pub fn other_shards(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultiShard>> {
+    let mut shards = of_database(shard, cx);
+    shards.retain(|other| other.spec.version() == shard.spec.version());
+    shards
+}
+
+/// The other shards of a shard's database, in all data versions.
+pub fn of_database(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultiShard>> {
     let mut shards = cx.stores.shards.state();
     shards.retain(|other| {
         (other.namespace_str(), &other.spec.cluster, &other.spec.database)
@@ -67,8 +74,11 @@ pub fn other_shards(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultiShard>> {
 }
 
 /// Creates or updates a connection Secret. It is taken over from a shard that no longer writes it: the first
-/// releases gave it to the first shard of its database.
+/// releases gave it to the first shard of its database. Only the data version that serves writes one.
 pub async fn publish(shard: &MultiShard, cx: &Context, manifest: &Manifest) -> Option<Trouble> {
+    if !shard.spec.is_published() {
+        return None;
+    }
     let has_stopped = |other: &MultiShard| {
         other.spec.database_record.is_none()
             || other.spec.published_as().connection() != shard.spec.published_as().connection()

@@ -40,6 +40,14 @@ pub fn keep(cluster: &MultigresCluster, stores: &Stores, children: &mut Children
     let paused = cluster.spec.paused.unwrap_or(false);
     if resolve::section_is_managed(&cluster.spec, ChildKind::MultiShard) {
         for shard in controlled(&stores.shards, cluster) {
+            // `versions.rs` keeps these.
+            if cluster
+                .spec
+                .database(&shard.spec.database)
+                .is_some_and(|it| it.spec.version() != shard.spec.version())
+            {
+                continue;
+            }
             let has_same_name = |wanted: &&mut MultiShard| wanted.name_any() == shard.name_any();
             if let Some(wanted) = children.shards.iter_mut().find(has_same_name) {
                 keep_pools(wanted, &shard, &mut kept);

@@ -88,7 +88,8 @@ impl Tenants {
     fn of(cluster: &MultigresCluster, cx: &Context, shards: &[MultiShard]) -> Self {
         let databases = |are_units: bool| {
             let specs = shards.iter().map(|shard| &shard.spec);
-            let specs = specs.filter(|spec| spec.unit == are_units && spec.names().is_default());
+            let specs = specs
+                .filter(|spec| spec.unit == are_units && spec.names().is_default() && spec.version() == 1);
             specs.map(|spec| spec.database.clone()).collect()
         };
         let pods = cx.objects.of_cluster(cluster.namespace_str(), &cluster.name_any(), |key, pod| {

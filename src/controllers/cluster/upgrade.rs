@@ -158,7 +158,7 @@ fn keep_gateway_in_secrets(running: &Children, wanted: &mut Children) {
 fn lacks_backup(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
     stores::controlled(&cx.stores.shards, cluster)
         .iter()
-        .find(|shard| shard.is_initialized() && !upgrade::has_backup(shard, cx))
+        .find(|shard| shard.is_initialized() && shard.spec.is_published() && !upgrade::has_backup(shard, cx))
         .map(ResourceExt::name_any)
 }
 
@@ -169,6 +169,7 @@ fn take_turn(cluster: &MultigresCluster, cx: &Context) -> Option<String> {
         let phase = other.status.as_ref().and_then(|status| Some(status.upgrade.as_ref()?.phase));
         other.uid_str() != cluster.uid_str()
             && !super::paused(other)
+            && !other.spec.is_hibernated()
             && other.metadata.deletion_timestamp.is_none()
             && (turns.contains_key(other.uid_str()) || phase == Some(UpgradePhase::RollingOut))
     });

@@ -76,11 +76,12 @@ impl<K: Resource<DynamicType = ()> + 'static> Deref for Resources<K> {
 }
 
 impl<K: ChildType + Clone + 'static> Resources<K> {
-    /// The cached children of a cluster, also standalone ones.
+    /// The cached children of a cluster, also standalone ones, but no former data version.
     pub fn of_cluster(&self, cluster: &MultigresCluster) -> Vec<Arc<K>> {
         let name = cluster.name_any();
-        let belongs =
-            |child: &Arc<K>| child.namespace_str() == cluster.namespace_str() && child.cluster() == name;
+        let belongs = |child: &Arc<K>| {
+            child.namespace_str() == cluster.namespace_str() && child.cluster() == name && !child.is_former()
+        };
         self.store.state().into_iter().filter(belongs).collect()
     }
 }
@@ -166,5 +167,9 @@ where
 }
 
 fn resolved<K: ChildType + Clone + 'static>(store: &Store<K>, cluster: &MultigresCluster) -> Vec<K> {
-    controlled(store, cluster).into_iter().map(ChildType::into_resolved).collect()
+    controlled(store, cluster)
+        .into_iter()
+        .filter(|child| !child.is_former())
+        .map(ChildType::into_resolved)
+        .collect()
 }

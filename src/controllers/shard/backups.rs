@@ -94,7 +94,11 @@ pub async fn keep_up(
     let mut next = before.and_then(|backup| backup.next_scheduled.as_ref()).map(|next| next.0);
     // Runs that are due while the cluster is paused are made up afterwards.
     if !shard.spec.paused {
-        next = if shard.spec.leads_database() { follow(shard, cx, next).await } else { None };
+        next = if shard.spec.leads_database() && shard.spec.is_published() {
+            follow(shard, cx, next).await
+        } else {
+            None
+        };
         if cx.memory.backups.note_wait(shard.uid_str(), decision.backup_wait.clone()) {
             for open in state.backups.requests.iter().filter_map(|request| record(cx, &request.record)) {
                 cx.stores.backups.waker.wake(ObjectRef::from_obj(&*open));

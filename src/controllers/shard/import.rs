@@ -56,6 +56,7 @@ fn is_source(source: &MultiShard, of: &MultiShard, from: &ImportFrom) -> bool {
     from.source(&of.spec.cluster, &of.spec.database) == Some(names)
         && source.namespace_str() == of.namespace_str()
         && source.uid_str() != of.uid_str()
+        && source.spec.is_published()
 }
 
 /// Takes the next step of a shard's import, if it has one.

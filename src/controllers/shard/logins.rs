@@ -130,8 +130,14 @@ pub async fn apply(shard: &MultiShard, cx: &Context, roles: &Roles) -> LoginRepo
         return LoginReport { roles: Some(checked.names.clone()), troubles: Vec::new() };
     }
     let (mut wanted, mut connections, mut troubles) = (Vec::new(), Vec::new(), Vec::new());
-    let (declared, groups): (Vec<&DatabaseRole>, Vec<_>) =
+    let (mut declared, groups): (Vec<&DatabaseRole>, Vec<_>) =
         shard.spec.all_roles().filter(|_| is_open).partition(|role| role.can_log_in());
+    // Only the data version that serves can keep a new password.
+    declared.retain(|role| {
+        shard.spec.is_published()
+            || role.password_secret_ref.is_some()
+            || secrets::may_exist(shard, cx, &shard.spec.published_as().role_connection(&role.name))
+    });
     wanted.extend(groups.into_iter().map(|role| Declared::of(&shard.spec, role, None)));
     let secrets = join_all(declared.iter().map(|role| read(shard, cx, role)).collect::<Vec<_>>()).await;
     for (role, secrets) in declared.iter().zip(secrets) {
@@ -293,9 +299,16 @@ fn digest(
     let form = |role: &str| role_connection(shard, record, role, None, authority).into_body();
     let forms: Vec<_> = wanted.iter().map(|role| role.name).chain([""]).map(form).collect();
     // These are plain data, so serialization cannot fail.
-    serde_json::to_string(&(record, &shard.spec.further_databases, forms, connections, protection))
-        .unwrap_or_default()
-        .hash(&mut hasher);
+    serde_json::to_string(&(
+        record,
+        shard.spec.standing,
+        &shard.spec.further_databases,
+        forms,
+        connections,
+        protection,
+    ))
+    .unwrap_or_default()
+    .hash(&mut hasher);
     for role in wanted {
         (role.name, &role.password).hash(&mut hasher);
     }

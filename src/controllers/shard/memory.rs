@@ -52,6 +52,13 @@ impl Memory {
         }
     }
 
+    /// Forgets a shard, as a new process would not know it.
+    pub(super) fn forget(&self, shard: &MultiShard) {
+        self.facts.remove(shard.uid_str());
+        self.shards.remove(shard.uid_str());
+        self.backups.forget(shard.uid_str());
+    }
+
     /// True while the primary of a shard hands over, or is elected.
     pub(super) fn hands_over(&self, shard: &MultiShard) -> bool {
         self.with(shard, |known| known.instances.task() == Some(&Task::Handover))

@@ -14,6 +14,7 @@ use super::instances::silence;
 use super::logins::{self, superuser};
 use super::observe::Seen;
 use super::restore::{self, RestoreReport, drill, recovery, rehearsal};
+use super::versions;
 use super::{Context, backups, import};
 use crate::apply::OwnerReference;
 use crate::build::{Manifest, ShardFacts, shard_objects};
@@ -49,7 +50,10 @@ pub async fn apply(
     let restore = recovery::plan(shard, cx, seen.sizes.clone(), &mut jobs, &mut holds).await;
     let drill = drill::plan(shard, cx, &mut jobs).await;
     rehearsal::keep(shard, cx, &mut jobs);
-    shard_map::pass_on(shard, cx, &mut holds).await;
+    if shard.spec.is_published() {
+        versions::take_over(shard, cx, pass.built, &mut holds).await;
+        shard_map::pass_on(shard, cx, &mut holds).await;
+    }
     holds.kinds.extend(seen.server.is_kept().then_some("Deployment"));
 
     let growth = Growth {
@@ -132,6 +136,7 @@ async fn about_data(shard: &MultiShard, cx: &Context, state: &ShardState, built:
     let retained = volumes::retained(shard, cx, built);
     let reached = cx.memory.with(shard, |known| known.planner.reached(state));
     ShardFacts {
+        has_other_versions: !super::versions::others(shard, cx).is_empty(),
         has_retained_data: volumes::has_retained_data(shard, cx, &retained),
         retained,
         replaceable: cx.memory.with(shard, |known| known.planner.replaceable().map(str::to_owned)),

@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use k8s_openapi::jiff::Timestamp;
-use kube::runtime::reflector::ObjectRef;
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
@@ -136,6 +135,9 @@ pub async fn plan(
     };
     let step = situation.step();
     if let (RestoreStep::Create | RestoreStep::Await, Some(source)) = (step, &source) {
+        if step == RestoreStep::Create {
+            Box::pin(archive_source(shard, cx, from)).await;
+        }
         let objects = restore::restore(&with_sizes(shard, sizes), from, source, &cx.environment);
         wanted.manifests.extend(attempt.missing(objects));
     }
@@ -192,8 +194,8 @@ fn report(
             ended(true, Reason::Restored, message)
         }
         RestoreStep::Ignore => {
-            let message = "The database had data before restoreFrom was read, and keeps it. To restore a backup, add a \
-                           database of another name.";
+            let message = "The database had data before restoreFrom was read, and keeps it. To restore a backup, \
+                           raise dataVersion.";
             ended(false, Reason::HasData, message.to_owned())
         }
         RestoreStep::Replace | RestoreStep::Create | RestoreStep::Await => {
@@ -205,7 +207,7 @@ fn report(
         RestoreStep::AwaitSource => {
             let message = format!(
                 "This namespace has no {source}, nor exactly one volume with its backups. Correct restoreFrom, or set \
-                 restoreFrom.repository."
+                 restoreFrom.repository or restoreFrom.dataVersion."
             );
             not_restored(Reason::RestoreFailed, message, true)
         }
@@ -269,20 +271,50 @@ pub fn claims(namespace: &str, shard: &names::Shard<'_>, cx: &Context) -> Vec<(O
 pub fn source_names<'a>(shard: &'a MultiShard, from: &'a RestoreFrom) -> names::Shard<'a> {
     let (cluster, database) = from.source(&shard.spec.cluster, &shard.spec.database);
     let range = from.shard.as_deref().unwrap_or(&shard.spec.shard);
-    names::Shard { cluster, database, table_group: &shard.spec.table_group, shard: range }
+    names::Shard {
+        cluster,
+        database,
+        table_group: &shard.spec.table_group,
+        shard: range,
+        version: from.data_version.unwrap_or(1),
+    }
 }
 
-/// The MultiShard from whose backups a shard is restored, if it exists.
+/// The MultiShard from whose backups a shard is restored, if it exists. By default, it is of the data version that serves.
 pub fn source_shard(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Arc<MultiShard>> {
     let names = source_names(shard, from);
-    let source = cx.stores.shards.get(&ObjectRef::new(&names.name()).within(shard.namespace_str()));
-    source.filter(|source| source.spec.cluster == names.cluster).map(|source| with_newest_claim(source, cx))
+    let is_source = |source: &Arc<MultiShard>| {
+        let (spec, is_other) = (&source.spec, source.metadata.name != shard.metadata.name);
+        (source.namespace_str(), &*spec.cluster, &*spec.database, &*spec.table_group, &*spec.shard)
+            == (shard.namespace_str(), names.cluster, names.database, names.table_group, names.shard)
+            && is_other
+            && from.data_version.map_or(spec.is_published(), |version| version == spec.version())
+    };
+    cx.stores.shards.state().into_iter().find(is_source).map(|source| with_newest_claim(source, cx))
+}
+
+/// Lets the source archive its latest commits, so that the first attempt reaches a target of a moment ago. Otherwise, a later one does.
+async fn archive_source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) {
+    let serves =
+        |source: &Arc<MultiShard>| source.status.as_ref().is_some_and(|it| it.serving_writes == Truth::True);
+    if let Some(source) = source_shard(shard, cx, from).filter(serves)
+        && from.repository.is_none()
+        && !cx.topology.is_absent()
+        && let Ok(global) = crate::controllers::child::topology::of_shard(&source, cx).await
+        && let Err(error) = global.archive_now(&source.spec, false).await
+    {
+        tracing::info!(%error, "the source has not archived its latest commits");
+    }
 }
 
 /// The location of the backups of an existing source. A shard that cannot serve has none: the prefix in its spec is that
 /// of another shard.
 fn repository_of(source: &MultiShard) -> Option<Repository> {
-    source.spec.can_serve().then(|| Repository::with_backups(source))
+    let mut repository = source.spec.can_serve().then(|| Repository::with_backups(source))?;
+    if let Repository::Volume { beside, .. } = &mut repository {
+        beside.take_if(|_| source.spec.rests());
+    }
+    Some(repository)
 }
 
 /// The location of the source's backups: from `restoreFrom`, from the MultiShard of the source, or the volume that
@@ -319,7 +351,20 @@ fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Reposi
         .iter()
         .any(|(key, _)| names::is_backup_claim(&key.name) && key.name != claim);
     let exists = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim)).is_some();
-    (exists && !has_moved).then_some(Repository::Volume { claim, path: None, beside: None, key: None })
+    // The same holds for data versions.
+    let later = format!("{}.v", names.shard);
+    let is_later = |_: &ObjectKey, seen: &Observed| {
+        seen.has_label(labels::DATABASE, names.database)
+            && seen.labels.get(labels::SHARD).is_some_and(|it| it.starts_with(&later))
+    };
+    let is_open =
+        from.data_version.is_none() && !cx.objects.of_cluster(namespace, names.cluster, is_later).is_empty();
+    (exists && !has_moved && !is_open).then_some(Repository::Volume {
+        claim,
+        path: None,
+        beside: None,
+        key: None,
+    })
 }
 
 #[cfg(test)]

@@ -42,6 +42,7 @@ pub fn report(
         first_standbys,
         rehearsals,
         known_data,
+        versions,
     }: Done,
     readings: Readings,
 ) -> (Option<MultiShardStatus>, Report) {
@@ -63,6 +64,7 @@ pub fn report(
         readings.foreign_prefix,
         restore.trouble,
         extensions,
+        versions.trouble,
     ];
     let causes = lost_volumes.into_iter().chain(readings.full).chain(growth.trouble);
     let causes = causes.chain(inspected.troubles).chain(readings.no_commits);
@@ -82,18 +84,11 @@ pub fn report(
     let stuck =
         stuck_pod(&pods, state.time).filter(|_| !matches!(decision.rollout_wait, Some(Wait::Move(..))));
     let wait = decision.hold.or(decision.rollout_wait).or_else(|| state.growth.clone().map(Wait::Growth));
+    let troubles = troubles.into_iter().chain(import.as_ref().and_then(import::trouble));
+    let requirements = [Some(serving), requirement(shard), Some(following), first_backup];
     let report = Report {
-        troubles: troubles
-            .into_iter()
-            .chain(import.as_ref().and_then(import::trouble))
-            .chain(readings.absence)
-            .collect(),
-        requirements: [serving]
-            .into_iter()
-            .chain(requirement(shard))
-            .chain([following])
-            .chain(first_backup)
-            .collect(),
+        troubles: troubles.chain(readings.absence).collect(),
+        requirements: requirements.into_iter().flatten().collect(),
         awaits: readings
             .steps
             .or(stuck)
@@ -141,6 +136,8 @@ pub fn report(
         collations: inspected.collations.unwrap_or(before.collations),
         damage: damage.unwrap_or(before.damage),
         grown_volumes: growth.reached,
+        fence: versions.fence,
+        serving_mark: versions.serving_mark,
         first_standbys,
         rehearsals,
         logical_slots: logical_slots.unwrap_or(before.logical_slots),
@@ -148,6 +145,14 @@ pub fn report(
         ..before
     };
     (Some(found), report)
+}
+
+/// The part of the status that lasts while a shard runs no pod.
+pub fn at_rest(shard: &MultiShard) -> MultiShardStatus {
+    let before = shard.status.clone().unwrap_or_default();
+    let serving_mark = if shard.spec.is_published() { before.serving_mark } else { Some(String::new()) };
+    let (serving_writes, copies) = (Truth::False, BTreeMap::new());
+    MultiShardStatus { serving_writes, primary: None, primary_cell: None, copies, serving_mark, ..before }
 }
 
 /// Without poolers, there is nothing to poll. But the root to which instances move has none yet, and no watch of the shard reports

@@ -37,6 +37,7 @@ pub struct Done {
     pub first_standbys: Option<FirstStandbys>,
     pub rehearsals: Vec<RehearsalStatus>,
     pub known_data: BTreeMap<String, KnownData>,
+    pub versions: super::versions::Traces,
 }
 
 /// The upkeep of volumes, connections, registrations, extensions, logins, backups and rehearsals.
@@ -49,6 +50,7 @@ pub async fn of_database(
     (restore, import): (RestoreReport, Option<ImportStatus>),
 ) -> Done {
     let Seen { state, sizes, nodes, .. } = seen;
+    let versions = Box::pin(super::versions::keep_up(shard, cx, &state.roles)).await;
     gateway_connections::announce(shard, cx, &state.roles).await;
     let growth = growth::keep_up(shard, cx, state, sizes.clone(), restore.needed_bytes).await;
     reserve::keep_free(shard, cx, state).await;
@@ -91,6 +93,7 @@ pub async fn of_database(
         first_standbys,
         rehearsals,
         known_data,
+        versions,
     }
 }
 

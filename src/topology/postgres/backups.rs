@@ -217,6 +217,19 @@ impl Access {
         Ok((survey, coverage))
     }
 
+    /// Lets the primary of a shard archive all commits so far. False if that takes too long. One that `closes` refuses clients first.
+    pub async fn archive_now(&self, shard: &MultiShardSpec, closes: bool) -> Result<bool, Error> {
+        let poolers = observe_poolers(self, shard).await?;
+        agent::call(leader_of(&poolers)?.pooler, "archive", &Call::Archive { closes }).await
+    }
+
+    /// Notes in a bucket that the data version of a shard serves.
+    pub async fn mark_version(&self, shard: &MultiShardSpec, prefix: String) -> Result<(), Error> {
+        let (poolers, versions) =
+            (observe_poolers(self, shard).await?, multigres_agent::calls::Versions { prefix });
+        agent::call(leader_of(&poolers)?.pooler, "version", &Call::Serve(versions, shard.version())).await
+    }
+
     /// Lets a primary read the next share of its repository again.
     pub async fn reread(&self, primary: &PoolerId) -> Result<Reread, Error> {
         agent::finish(&self.pooler(primary).await?, "reading", Work::Reread).await

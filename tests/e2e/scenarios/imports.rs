@@ -335,7 +335,7 @@ pub async fn postgresql_15_is_upgraded_to_17(bench: &mut Bench) -> anyhow::Resul
 
     let plugin = Plugin::new("multigres", Path::new(OPERATOR), bench.node.kubeconfig())?;
     let upgrade = async {
-        let command = ["upgrade", "two-cells/users_db", "--image", "postgres:17.5"];
+        let command = ["upgrade", "two-cells/users_db", "--image", "postgres:17.5", "--to", "two-cells-pg17"];
         run(&old, &plugin, &command).await?;
         let file = plugin.directory().join("two-cells-pg17.yaml");
         target.kubectl(&["create", "-f", &file.to_string_lossy()]).await?;

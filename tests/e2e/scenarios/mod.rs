@@ -72,6 +72,7 @@ mod stranded;
 mod tags;
 mod takeover;
 pub mod upgrade;
+mod versions;
 mod volumes;
 
 use futures::future::BoxFuture;
@@ -108,6 +109,7 @@ pub fn namespaces() -> impl Iterator<Item = &'static str> {
         internal_tls::NAMESPACE,
         neighbors::NAMESPACE,
         network_policies::NAMESPACE,
+        versions::STAGING,
         rollout::NAMESPACE,
         single::NAMESPACE,
         sizes::NAMESPACE,
@@ -457,6 +459,16 @@ pub const SCENARIOS: &[Scenario] = &[
     .on(nodes::workers),
     soak!(idle_cost::idle_clusters_are_compared, "The start and the CPU time of idle clusters")
         .on(nodes::workers),
+    scenario!(
+        versions::an_application_outlives_its_data,
+        "A restore, its undoing, an upgrade and a hibernation"
+    )
+    .on(versions::workers),
+    scenario!(versions::staging_is_refreshed_by_one_line, "Staging is refreshed through a bucket")
+        .on(versions::one_node),
+    scenario!(versions::gateways_follow_a_restore_and_a_hibernation, "A restore behind gateways")
+        .on(versions::one_node),
+    soak!(versions::the_pause_of_an_upgrade_is_measured, "The pause of an upgrade").on(versions::one_node),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
     scenario!(nodes::a_dead_node_is_named, "The status names a dead node").on(nodes::workers),
     scenario!(nodes::a_primary_without_its_network_closes, "The primary's node is cut off, and freezes")

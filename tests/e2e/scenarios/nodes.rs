@@ -40,6 +40,7 @@ use crate::cluster::Cluster;
 use crate::history::Clients;
 use crate::scenarios::handover;
 use crate::soak;
+pub use faults::kill_replica;
 use faults::{FAULTS, Fault, worker_of_primary};
 use table::Row;
 

@@ -181,7 +181,8 @@ async fn backs_up_to_bucket(cluster: &Cluster) -> anyhow::Result<()> {
 
 /// Deletes the pod of a restore after it has restored the data. The next pod must not restore it again.
 async fn interrupt_restore(node: &Node, report: &Report, cluster: &str) -> anyhow::Result<()> {
-    let shard = names::Shard { cluster, database: "orders", table_group: "default", shard: "0-inf" };
+    let shard =
+        names::Shard { cluster, database: "orders", table_group: "default", shard: "0-inf", version: 1 };
     let job = shard.restore();
     let (pods, kubectl): (Api<Pod>, _) = (Api::namespaced(node.client(), NAMESPACE), node.kubectl());
     let of_job = ListParams::default().labels(&format!("job-name={job}"));

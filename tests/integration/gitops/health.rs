@@ -174,6 +174,11 @@ async fn real_objects_have_the_expected_health() {
     assert_eq!(health_in(&namespace).await, expected("Current", "Suspended"));
     namespace.must(&["patch", "multigrescluster", "small", "--type=merge", "-p", &pause(false)]).await;
 
+    let sleep = |sleeps| format!(r#"{{"spec":{{"hibernated":{sleeps}}}}}"#);
+    namespace.must(&["patch", "multigrescluster", "small", "--type=merge", "-p", &sleep(true)]).await;
+    namespace.until("multigrescluster", "small", "hibernated", is("Hibernated", "True", "Stopped")).await;
+    assert_eq!(health_in(&namespace).await, expected("Current", "Healthy"));
+
     let hold = r#"{"metadata":{"finalizers":["example.com/hold"]}}"#;
     namespace.must(&["patch", "multigrescluster", "small", "--type=merge", "-p", hold]).await;
     namespace.must(&["delete", "multigrescluster", "small", "--wait=false"]).await;

@@ -28,6 +28,15 @@ pub const CASES: &[Case] = &[
         |c| set(c, "importFrom", json!({"secretRef": {"name": "old"}, "cutover": true})),
         &[("Invalid", "spec.databases.templates[0].spec.importFrom.cutover", "needs the method Logical")],
     ),
+    ("C41", |c| c["spec"]["hibernated"] = json!(true), &[]),
+    (
+        "C41",
+        |c| {
+            c["spec"]["hibernated"] = json!(true);
+            c["spec"]["orchestrator"] = json!({"managed": false});
+        },
+        &[("Forbidden", "spec.hibernated", "orchestrator.managed is false")],
+    ),
     ("I02", |c| set(c, "importFrom", json!({"database": "full"})), &[]),
     (
         "I02",

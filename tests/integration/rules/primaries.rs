@@ -13,6 +13,7 @@ pub fn switch(cluster: &mut Value, to: &str) {
         database: "full",
         table_group: "default",
         shard: "0-inf",
+        version: 1,
     };
     let [from, to] = ["zone-a-replica", to].map(|pool| shard.pool(pool));
     cluster["spec"]["switchover"] =

@@ -287,7 +287,7 @@ pub const CASES: &[Stored] = &[
                 &[(
                     "Forbidden",
                     "spec.databases.templates[0].spec.restoreFrom",
-                    "\"short\" has data, which a restore never replaces; add a database with another name",
+                    "\"short\" has data; to replace it, also set dataVersion: 2",
                 )],
             ),
             ("I03", |c| imports::set(c, "extensions", json!([{"name": "hstore"}])), &[]),
@@ -299,6 +299,12 @@ pub const CASES: &[Stored] = &[
                     "spec.databases.templates[0].spec.importFrom",
                     "which an import never replaces",
                 )],
+            ),
+            ("U23", |c| imports::set(c, "keptDataVersions", json!(2)), &[]),
+            (
+                "U23",
+                |c| imports::set(c, "dataVersion", json!(2)),
+                &[("Forbidden", "spec.databases.templates[0].spec.dataVersion", "add restoreFrom")],
             ),
             ("U22", |c| imports::set(c, "extensions", json!([{"name": "hstore"}])), &[]),
             (

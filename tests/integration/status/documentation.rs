@@ -33,6 +33,7 @@ kubectl describe multigrescluster NAME                     # conditions, childre
 | `Paused` | `spec.paused` keeps the operator from changing anything |
 | `ImmutableField`, `ImageRewritten` | an object differs from the spec, and the operator cannot change it |
 | `CertificateExpiring` | the certificate of a gateway or a database expires within 14 days, or within the last third of a shorter life |
+| `Hibernated` | no pod runs, because of [`hibernated`](scaling.md#hibernation) or because the data version is replaced; the object then has no `Ready` |
 | `ChangesWaiting` | a disruptive change waits for a [window](changes.md#windows) or a [rehearsal](postgresql-upgrades.md#rehearsals); the message says what, and when it begins |
 | `VersionMismatch` | a pooler runs [another version of Multigres](images.md#versions-of-multigres) than the operator supports |
 | `CollationChanged` | the image sorts text differently than the one that built the indexes |

@@ -153,8 +153,13 @@ fn prefixes(s3: &S3Backup, cluster: &str, database: &DatabaseTemplate) -> Vec<St
     let mut prefixes = vec![s3.prefix(cluster, &database.name)];
     for group in table_groups(&database.spec) {
         for range in key_ranges(group.shards) {
-            let shard =
-                names::Shard { cluster, database: &database.name, table_group: group.name, shard: &range };
+            let shard = names::Shard {
+                cluster,
+                database: &database.name,
+                table_group: group.name,
+                shard: &range,
+                version: 1,
+            };
             prefixes.extend((!shard.is_default()).then(|| s3.shard_prefix(&shard)));
         }
     }

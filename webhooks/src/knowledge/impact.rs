@@ -44,9 +44,10 @@ pub fn is_observed(cluster: &MultigresCluster) -> bool {
     cluster.status.as_ref().and_then(|status| status.observed_generation) == cluster.metadata.generation
 }
 
-/// True if a pause or a window keeps the spec of a cluster from its children.
+/// True if a pause, a hibernation or a window keeps the spec of a cluster from its children.
 pub fn is_held(cluster: &MultigresCluster) -> bool {
     cluster.spec.paused == Some(true)
+        || cluster.spec.is_hibernated()
         || cluster.status.as_ref().is_some_and(MultigresClusterStatus::has_waiting_changes)
 }
 

@@ -12,7 +12,8 @@ use crate::rules::volumes::manages_databases;
 /// True if a database has had no data, and cannot get any before the update takes effect.
 pub(super) fn may_correct_database(cx: &ClusterContext<'_>, database: &str) -> bool {
     let Some(old) = &cx.old else { return false };
-    let is_paused = [old, &cx.new].iter().any(|view| view.spec().paused == Some(true));
+    let is_paused =
+        [old, &cx.new].iter().any(|view| view.spec().paused == Some(true) || view.spec().is_hibernated());
     let waits = old.cluster.status.as_ref().is_some_and(MultigresClusterStatus::has_waiting_changes);
     manages_databases(old) && !old.may_have_data(database) && !is_paused && !waits
 }

@@ -15,7 +15,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::report::{Reason, quote};
-pub(super) use postgres::PostgresImage;
+pub(crate) use postgres::PostgresImage;
 pub(super) use program::Program;
 pub(crate) use reference::Reference;
 

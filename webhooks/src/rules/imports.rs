@@ -27,7 +27,8 @@ fn each_import<'c>(
     cx.new.each_database(|path, database| {
         let (template, path) = (database.template, path.field("spec.importFrom"));
         let Some(from) = template.spec.import_from.as_deref() else { return };
-        if manages_databases(&cx.new) && cx.new.knows(&path) {
+        // Only the first data version is imported.
+        if manages_databases(&cx.new) && cx.new.knows(&path) && template.spec.version() == 1 {
             f(
                 &path,
                 template,

@@ -87,7 +87,8 @@ fn secrets_of_superusers(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             secret.name == shard.connection()
                 || spec.all_roles().any(|role| secret.name == shard.role_connection(&role.name))
         };
-        let default = names::Shard { cluster, database: name, table_group: TABLE_GROUP, shard: ALL_KEYS };
+        let default =
+            names::Shard { cluster, database: name, table_group: TABLE_GROUP, shard: ALL_KEYS, version: 1 };
         let is_of_unit = |unit: &Unit| unit.database == *name && is_of(unit.names(cluster));
         if is_of(default) || units(cx.new.spec()).iter().any(|source| is_of_unit(&source.unit)) {
             let path = path.field("spec.passwordSecretRef.name");
@@ -260,6 +261,7 @@ mod tests {
             database: "full",
             table_group: "default",
             shard: "80-inf",
+            version: 1,
         };
         for (pointer, field) in [
             ("/spec/passwordSecretRef", "passwordSecretRef"),

@@ -37,7 +37,9 @@ pub(super) fn each_changed_image(cx: &ClusterContext<'_>, report: &mut Reporter<
     let Some(old) = cx.old.as_ref().filter(|old| managed && manages_databases(old)) else { return };
     let mut told = BTreeSet::new();
     cx.new.each_kept_database(old, |_, database, before| {
-        if may_correct_database(cx, &database.template.name) {
+        if may_correct_database(cx, &database.template.name)
+            || database.template.spec.version() != before.template.spec.version()
+        {
             return;
         }
         for (group, pool) in
@@ -70,7 +72,7 @@ fn compare(path: FieldPath, was: PostgresImage<'_>, is: PostgresImage<'_>, repor
     match (was.major(), is.major()) {
         (Some(old), Some(new)) if old != new => {
             let message = format!(
-                "{} is PostgreSQL {new}, which cannot read the data of {old}; keep an image of {old}, and move the data to a new cluster with kubectl multigres upgrade",
+                "{} is PostgreSQL {new}, which cannot read the data of {old}; keep an image of {old}, or also raise dataVersion, which copies the data",
                 quote(is.name)
             );
             report.error(path, Reason::Forbidden, is.name, message);

@@ -128,6 +128,7 @@ mod tests {
                     database,
                     table_group: "default",
                     shard: "0-inf",
+                    version: 1,
                 };
                 format!("{}-{ordinal}", shard.pool(pool))
             };

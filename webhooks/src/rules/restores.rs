@@ -12,8 +12,8 @@ use std::sync::Arc;
 use multigres_crds::names;
 use multigres_crds::resolve::{backup_location, key_ranges, table_groups};
 use multigres_crds::v1alpha1::{
-    BackupStatus, DatabaseTemplate, MultigresBackup, MultigresCluster, RestoreFrom, RestoreTarget, S3Backup,
-    ShardBackup,
+    BackupStatus, DataVersion, DatabaseTemplate, MultigresBackup, MultigresCluster, RestoreFrom,
+    RestoreTarget, S3Backup, ShardBackup, Standing,
 };
 
 pub(crate) use self::libraries::W41;
@@ -26,12 +26,14 @@ use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{Database, View};
 use crate::knowledge::footprint::paths_overlap;
 use crate::knowledge::lookup::Known;
+use crate::knowledge::versions::Way;
 use crate::report::{Reason, quote};
 use crate::rules::backups::disasters::may_come_back;
 use crate::rules::images::PostgresImage;
 use crate::rules::names::problem_with_database;
 use crate::rules::requested_backups::{Missing, missing};
 use crate::rules::standalone::is_key_range;
+use crate::rules::versions::way;
 use crate::rules::volumes::{Volumes, manages_databases};
 
 const NANOS: i128 = 1_000_000_000;
@@ -56,8 +58,21 @@ impl Restore<'_> {
     fn backups(&self) -> Option<&BackupStatus> {
         let is_part = self.from.shard.is_some()
             && shards::of_source(self).is_some_and(|groups| groups.values().copied().ne([1]));
-        let status = self.cluster.as_ref()?.status.as_ref().filter(|_| !is_part)?;
+        let status = self.cluster.as_ref()?.status.as_ref().filter(|_| !is_part && self.reads_present())?;
         status.databases.get(self.source.1)?.backup.as_ref()
+    }
+
+    /// The data versions of the source, as far as its status lists them.
+    fn versions(&self) -> &[DataVersion] {
+        let status = self.cluster.as_ref().and_then(|it| it.status.as_ref()?.databases.get(self.source.1));
+        status.map_or(&[], |status| &status.data_versions)
+    }
+
+    /// False if it names another data version than the one that the status of its source describes.
+    fn reads_present(&self) -> bool {
+        let present =
+            self.versions().first().map(|it| it.number).or_else(|| Some(self.template()?.spec.version()));
+        self.from.data_version.is_none_or(|version| Some(version) == present)
     }
 
     /// The parts of a MultigresBackup that are restored, one for each shard.
@@ -86,15 +101,17 @@ fn each_restore(cx: &ClusterContext<'_>, mut f: impl FnMut(&Path<'_>, &Restore<'
         let DatabaseTemplate { name, spec } = database.template;
         let Some(from) = spec.restore_from.as_deref() else { return };
         let path = path.field("spec.restoreFrom");
-        if cx.old.as_ref().is_some_and(|old| has_data(old, name))
-            || !cx.new.knows(&path)
-            || all_have_volumes(cx, database)
-        {
+        let is_new =
+            || !cx.old.as_ref().is_some_and(|old| has_data(old, name)) && !all_have_volumes(cx, database);
+        if !cx.new.knows(&path) || !way(cx, name).map_or_else(is_new, |way| way == Way::Restore) {
             return;
         }
         let source = from.source(own, name);
         let is_named = from.repository.is_none();
         let cluster = is_named.then(|| cx.lookup.cluster(namespace, source.0)).flatten();
+        let stored =
+            || Some(Arc::new(cx.old.as_ref().filter(|_| is_named && source == (own, name))?.cluster.clone()));
+        let cluster = stored().or(cluster);
         f(&path, &Restore { database, from, source, cluster });
     });
 }
@@ -190,6 +207,24 @@ fn source_is_there(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         if !shards::suits_all(path, restore, report) {
             return;
         }
+        let DatabaseTemplate { name, spec } = restore.database.template;
+        let is_own = restore.source == (cx.new.identity().1, name) && spec.version() > 1;
+        // The manifest of restored data finds that data again.
+        if is_own && restore.cluster.is_none() && may_come_back(cx.new.spec(), spec) {
+            return;
+        }
+        let is_kept = |version| {
+            restore.versions().iter().any(|it| it.number == version && it.standing != Some(Standing::Next))
+        };
+        if let Some(version) = restore.from.data_version
+            && restore.cluster.as_ref().is_some_and(|it| it.status.is_some())
+            && !restore.reads_present()
+            && !is_kept(version)
+        {
+            let message =
+                format!("{} keeps no version {version}; see dataVersions in its status", restore.name());
+            return report.error(&path.field("dataVersion"), Reason::NotFound, version, message);
+        }
         if restore.from.repository.is_none() {
             let missing = missing(cx.lookup, namespace, cluster, database);
             if !missing.is_empty() && !shards::match_retained_volumes(cx, path, restore, report) {
@@ -231,7 +266,7 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     each_restore(cx, |path, restore| {
         let DatabaseTemplate { name, spec } = restore.database.template;
         let Some(repository) = &restore.from.repository else {
-            if restore.source == (own, name.as_str()) {
+            if restore.source == (own, name.as_str()) && spec.version() == 1 {
                 let message =
                     "names the new database itself; name the cluster or database that the backup is of";
                 report.error(path, Reason::Invalid, restore.name(), message);
@@ -253,7 +288,8 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let namespace = cx.new.identity().0;
         let is_same_server = theirs.server(namespace) == ours.server(namespace);
         let (theirs, ours) = (place(theirs, restore.source), place(ours, (own, name)));
-        if is_same_server && paths_overlap(&theirs, &ours) {
+        // Each data version has its own place.
+        if is_same_server && paths_overlap(&theirs, &ours) && !(theirs == ours && spec.version() > 1) {
             let message = format!(
                 "{} holds the backups to restore, and the new database would store its own in {}; give the new database \
                  another name, or a backup.s3 with another keyPrefix",
@@ -269,10 +305,11 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 pub(super) fn is_own_volume(view: &View<'_>, database: &Database<'_>, claim: &str) -> bool {
     let (cluster, volume) =
         (view.identity().1, backup_location(view.spec(), &database.template.spec).volume_name());
+    let version = database.template.spec.version();
     database.groups.iter().any(|group| {
         key_ranges(group.shards).iter().any(|shard| {
             let (database, table_group) = (database.template.name.as_str(), group.name);
-            let names = names::Shard { cluster, database, table_group, shard };
+            let names = names::Shard { cluster, database, table_group, shard, version };
             volume.map_or_else(|| names.base(), |name| names.volume_base(name)).backup() == claim
         })
     })
@@ -284,7 +321,7 @@ fn place(s3: &S3Backup, (cluster, database): (&str, &str)) -> String {
 }
 
 rule!(
-    /// A backup never replaces a database that has data: it is restored as a new database, with all shards together.
+    /// A backup replaces data only with a new `dataVersion`. All shards are restored together.
     R03 = cluster: data_is_kept
 );
 
@@ -295,7 +332,11 @@ fn data_is_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let (name, from) = (&database.template.name, &database.template.spec.restore_from);
         let path = path.field("spec.restoreFrom");
         let former = &before.template.spec.restore_from;
-        if !old.knows(&path) || !shards::stay_together(cx, &path, (database, before), old, report) {
+        let version = database.template.spec.version();
+        if !old.knows(&path)
+            || version != before.template.spec.version()
+            || !shards::stay_together(cx, &path, (database, before), old, report)
+        {
             return;
         }
         if from.is_none() || from == former {
@@ -304,14 +345,17 @@ fn data_is_kept(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         // Without a restore to wait for, its instances were created at once.
         let is_made = former.is_none() && old.spec().paused != Some(true);
         let problem = match (old.may_have_data(name), is_made) {
-            (true, _) => "has data, which a restore never replaces",
-            (false, true) => "has volumes already, which a restore never replaces",
+            (true, _) => "has data",
+            (false, true) => "has volumes already",
             (false, false) => return,
         };
-        let message = format!(
-            "{} {problem}; add a database with another name and this restoreFrom, and let clients connect to that one",
-            quote(name)
-        );
+        let highest = old.cluster.status.as_ref().and_then(|it| it.databases.get(name)?.highest_data_version);
+        let next = highest.unwrap_or(version).max(version) + 1;
+        let message = if old.may_have_data(name) {
+            format!("{} {problem}; to replace it, also set dataVersion: {next}", quote(name))
+        } else {
+            format!("{} {problem}; add a database with another name and this restoreFrom", quote(name))
+        };
         report.error(&path, Reason::Forbidden, name, message);
     });
 }
@@ -383,7 +427,7 @@ fn newest(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Arc<Multigre
 /// The MultigresBackups of the source. None if they are unknown.
 fn records(cx: &ClusterContext<'_>, restore: &Restore<'_>) -> Option<Vec<Arc<MultigresBackup>>> {
     let namespace = cx.new.cluster.metadata.namespace.as_deref()?;
-    let (cluster, database) = restore.source;
+    let (cluster, database) = restore.reads_present().then_some(restore.source)?;
     match cx.lookup.backups(namespace, cluster, database) {
         Known::Yes(backups) => Some(backups),
         Known::NotYet => None,
@@ -407,7 +451,13 @@ fn major_is_the_same(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let Some((template, cluster)) = restore.template().zip(restore.cluster.as_ref()) else { return };
         let source = table_groups(&template.spec);
         let Some(theirs) = source.iter().flat_map(|group| &group.pools).next() else { return };
-        let theirs = PostgresImage::of(&cluster.spec, &template.spec, theirs);
+        let read = restore
+            .versions()
+            .iter()
+            .find(|it| restore.from.data_version.is_none_or(|version| it.number == version));
+        let of_spec = PostgresImage::of(&cluster.spec, &template.spec, theirs);
+        let theirs =
+            read.filter(|it| it.image != of_spec.name).map_or(of_spec, |it| PostgresImage::named(&it.image));
         let spec = &restore.database.template.spec;
         let pools = restore.database.groups.iter().flat_map(|group| &group.pools);
         let ours = pools
@@ -457,8 +507,10 @@ fn restores_are_told(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             total => format!("a backup of each of {total} shards"),
         };
         report.warn(format!("{name}: restored from {backup}{wal}; the source is only read"));
-        report.warn(format!(
-            "{name}: after the restore, its passwords are those of this cluster, not of the source"
-        ));
+        if restore.database.template.spec.version() == 1 {
+            report.warn(format!(
+                "{name}: after the restore, its passwords are those of this cluster, not of the source"
+            ));
+        }
     });
 }

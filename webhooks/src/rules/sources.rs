@@ -213,8 +213,14 @@ mod tests {
         let delete =
             || edit("/spec", "/persistentVolumeClaimRetentionPolicy", json!({"whenDeleted": "Delete"}));
         let bucket = || json!({"s3": {"bucket": "b", "region": "r"}});
-        let claim =
-            names::Shard { cluster: "c", database: "full", table_group: "default", shard: "0-inf" }.backup();
+        let claim = names::Shard {
+            cluster: "c",
+            database: "full",
+            table_group: "default",
+            shard: "0-inf",
+            version: 1,
+        }
+        .backup();
         let kept = "\"short\": this update removes its source, so a restore may lack the last commits; remove it afterwards";
         update(
             "I06",

@@ -74,7 +74,12 @@ fn new_units(cx: &ClusterContext<'_>) -> Vec<NewUnit> {
             return Vec::new();
         }
         let moves = before.is_some() && is_default_shard(group);
-        let unit = |shard| Unit { database: name.clone(), table_group: group.name.to_owned(), shard };
+        let unit = |shard| Unit {
+            database: name.clone(),
+            table_group: group.name.to_owned(),
+            shard,
+            data_version: None,
+        };
         key_ranges(group.shards).into_iter().map(|shard| NewUnit { unit: unit(shard), moves }).collect()
     };
     cx.new.groups().flat_map(of_group).collect()

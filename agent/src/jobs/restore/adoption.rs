@@ -88,6 +88,8 @@ pub fn adopt(adoption: &Adoption, notes_request: bool) -> Result<()> {
     DATA.join("pg_hba.conf").put(std::fs::read(&*HBA_TEMPLATE)?)?;
     DATA.join("multigres").remove()?;
     if notes_request {
+        let session = session(&adoption.database)?;
+        session.column(include_str!("fences.sql"))?.iter().try_for_each(|lift| session.run(lift))?;
         MADE_BY.put(format!("{}\n", adoption.request.as_deref().unwrap_or_default()))
     } else {
         Ok(())

@@ -651,6 +651,9 @@ spec:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
                     type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:

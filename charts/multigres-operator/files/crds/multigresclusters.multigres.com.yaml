@@ -2357,6 +2357,15 @@ spec:
                                   maxProperties: 64
                                   type: object
                               type: object
+                            dataVersion:
+                              description: |-
+                                Raise it to replace the data under the same name: by `restoreFrom`, or by a copy in a later major version of
+                                PostgreSQL. Set it back to return to the former data. Default: 1.
+                              format: int32
+                              maximum: 999999.0
+                              minimum: 1.0
+                              nullable: true
+                              type: integer
                             directAccess:
                               description: "Direct connections to a database with `connection: Gateway`: for dumps, replication and bulk loads."
                               nullable: true
@@ -2840,6 +2849,13 @@ spec:
                               format: int32
                               maximum: 100.0
                               minimum: 1.0
+                              nullable: true
+                              type: integer
+                            keptDataVersions:
+                              description: "Number of replaced data versions that stay, without pods. Older ones are removed. Default: 1."
+                              format: int32
+                              maximum: 10.0
+                              minimum: 0.0
                               nullable: true
                               type: integer
                             passwordSecretRef:
@@ -4970,7 +4986,7 @@ spec:
                                   type: object
                               type: object
                             restoreFrom:
-                              description: The backup from which the database is restored. Ignored once the database has data.
+                              description: The backup from which a new database or a new `dataVersion` is restored.
                               nullable: true
                               properties:
                                 cluster:
@@ -4981,6 +4997,13 @@ spec:
                                   minLength: 1
                                   nullable: true
                                   type: string
+                                dataVersion:
+                                  description: "The `dataVersion` of the source. Default: the one that serves."
+                                  format: int32
+                                  maximum: 999999.0
+                                  minimum: 1.0
+                                  nullable: true
+                                  type: integer
                                 database:
                                   description: "Name of the source database. Default: that of the new database."
                                   maxLength: 63
@@ -6756,6 +6779,10 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              hibernated:
+                description: While true, the cluster runs no pod, and keeps its data. Other changes wait until it wakes.
+                nullable: true
+                type: boolean
               imagePullPolicy:
                 description: "Image pull policy of all containers. Default: that of Kubernetes."
                 enum:
@@ -7912,6 +7939,34 @@ spec:
                           maxItems: 100
                           type: array
                       type: object
+                    dataVersions:
+                      description: The versions of the data, once there are several or one is restored. Of the former ones, the last replaced is first.
+                      items:
+                        description: A version of the data of a database.
+                        properties:
+                          image:
+                            description: Its image of PostgreSQL.
+                            type: string
+                          number:
+                            description: Its `dataVersion`.
+                            format: int32
+                            type: integer
+                          origin:
+                            description: The backup from which it was restored, and the time of the last commit in it.
+                            nullable: true
+                            type: string
+                          standing:
+                            description: "`Next` while it is built, and `Former` once it is replaced. Absent while it serves."
+                            enum:
+                            - Next
+                            - Former
+                            nullable: true
+                            type: string
+                        required:
+                        - image
+                        - number
+                        type: object
+                      type: array
                     desiredInstances:
                       description: Number of instances that the spec asks for, over all shards.
                       format: int32
@@ -7923,6 +7978,11 @@ spec:
                         type: string
                       maxItems: 100
                       type: array
+                    highestDataVersion:
+                      description: The highest `dataVersion` so far. New data needs a higher one.
+                      format: int32
+                      nullable: true
+                      type: integer
                     import:
                       description: Progress of `importFrom`.
                       nullable: true

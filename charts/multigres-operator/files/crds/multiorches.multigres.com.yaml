@@ -683,6 +683,9 @@ spec:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
                     type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
+                    type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
                     enum:
@@ -1016,6 +1019,13 @@ spec:
                 description: The only shard that the orchestrators manage. Absent for those of the cluster's own topology root.
                 nullable: true
                 properties:
+                  dataVersion:
+                    description: "The `dataVersion` of the database. Default: 1."
+                    format: int32
+                    maximum: 999999.0
+                    minimum: 2.0
+                    nullable: true
+                    type: integer
                   database:
                     description: Name of the database.
                     maxLength: 63

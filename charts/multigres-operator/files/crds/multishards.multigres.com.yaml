@@ -393,6 +393,13 @@ spec:
                     maxProperties: 64
                     type: object
                 type: object
+              dataVersion:
+                description: "The `dataVersion` of the database. Default: 1."
+                format: int32
+                maximum: 999999.0
+                minimum: 2.0
+                nullable: true
+                type: integer
               database:
                 description: Name of the database.
                 maxLength: 63
@@ -427,6 +434,13 @@ spec:
                       that shard itself.
                     nullable: true
                     properties:
+                      dataVersion:
+                        description: "The `dataVersion` of the database. Default: 1."
+                        format: int32
+                        maximum: 999999.0
+                        minimum: 2.0
+                        nullable: true
+                        type: integer
                       database:
                         description: Name of the database.
                         maxLength: 63
@@ -1134,6 +1148,9 @@ spec:
                   assignedUserIds:
                     description: "Leaves the user and group ids of all pods to the platform. Default: false."
                     nullable: true
+                    type: boolean
+                  hibernated:
+                    description: While true, the child runs no pod, and its objects stay as they are.
                     type: boolean
                   imagePullPolicy:
                     description: Image pull policy of all containers.
@@ -2229,6 +2246,13 @@ spec:
                     minLength: 1
                     nullable: true
                     type: string
+                  dataVersion:
+                    description: "The `dataVersion` of the source. Default: the one that serves."
+                    format: int32
+                    maximum: 999999.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                   database:
                     description: "Name of the source database. Default: that of the new database."
                     maxLength: 63
@@ -2418,6 +2442,13 @@ spec:
                 x-kubernetes-validations:
                 - message: shard cannot be changed
                   rule: self == oldSelf
+              standing:
+                description: "`Next`: the shard gets its data, but no clients. `Former`: it is replaced, and runs no pod. Absent while it serves."
+                enum:
+                - Next
+                - Former
+                nullable: true
+                type: string
               switchover:
                 description: A requested switchover.
                 nullable: true
@@ -2722,6 +2753,10 @@ spec:
                 format: int32
                 minimum: 0.0
                 type: integer
+              fence:
+                description: The schema with which an upgrade may have made the database read-only. The operator drops it if the shard serves again.
+                nullable: true
+                type: string
               firstStandbys:
                 description: Progress from a single instance to several.
                 nullable: true
@@ -3132,6 +3167,10 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              servingMark:
+                description: The place in a bucket that names this data version as the one that serves. Empty once it was replaced.
+                nullable: true
+                type: string
               servingWrites:
                 description: "`True` only if the shard has a primary that serves writes."
                 enum:

@@ -112,7 +112,7 @@ fn backups_and_secrets_depend_on_names_alone() {
 #[test]
 fn names_of_units_never_change() {
     let names = |table_group, shard| {
-        let unit = names::Shard { cluster: "shop", database: "app", table_group, shard };
+        let unit = names::Shard { cluster: "shop", database: "app", table_group, shard, version: 1 };
         [
             unit.orch(),
             unit.multiorch("a"),

@@ -45,6 +45,9 @@ impl Row {
 /// The tree as lines, with colors.
 pub fn of(tree: &Tree) -> String {
     let mut text = heading(tree);
+    if tree.hibernated {
+        return text + "  hibernated: no pod runs, and the data is kept\n";
+    }
     // Writing to a string cannot fail.
     for row in table(&rows(tree)) {
         let _ = writeln!(text, "{row}");
@@ -127,6 +130,13 @@ fn database(database: &Database) -> Vec<Row> {
     let plain =
         |title: &str, text: String| Row { style: Style::new(), ..Row::new(1, title, Truth::Unknown, text) };
     rows.extend(status.backup.as_ref().map(|backup| plain("backups", backups(backup))));
+    for version in &status.data_versions {
+        let standing = version.standing.map_or("serves", |it| {
+            if it == multigres_crds::v1alpha1::Standing::Next { "is being built" } else { "is kept" }
+        });
+        let origin = version.origin.as_ref().map_or_default(|origin| format!(". {}", origin.trim_end()));
+        rows.push(plain(&format!("dataVersion {}", version.number), format!("{standing}{origin}")));
+    }
     let failover = database.last_failover.as_ref();
     rows.extend(failover.map(|last| plain("last failover", format!("{}: {}", last.time, last.message))));
     rows.extend(database.shards.iter().flat_map(shard));
@@ -159,7 +169,10 @@ fn backups(backup: &BackupStatus) -> String {
 
 fn shard(shard: &ShardState) -> Vec<Row> {
     let title = format!("shard {}/{}", shard.table_group, shard.shard);
-    let state = writes(shard.serving_writes).to_owned();
+    let state = shard.next_data_version.map_or_else(
+        || writes(shard.serving_writes).to_owned(),
+        |version| format!("of dataVersion {version}, without clients"),
+    );
     let instances = shard.instances.iter().map(|pod| {
         let mut row = pod_row(2, pod);
         row.columns.extend(shard.volumes.get(&pod.name).map(|volume| format!("volume {}", in_words(volume))));

@@ -29,6 +29,9 @@ pub struct Tree {
     /// The change that waits for a window, and when that begins.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waiting: Option<String>,
+    /// True if it runs no pod on purpose.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub hibernated: bool,
     pub topology_server: Part,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub admin: Option<Part>,
@@ -84,6 +87,9 @@ pub struct Database {
 pub struct ShardState {
     pub table_group: String,
     pub shard: String,
+    /// Its data version, if that is still being built.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_data_version: Option<i32>,
     pub serving_writes: Truth,
     /// The entry of the shard map, if clients can reach the shard.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -179,6 +185,8 @@ impl Tree {
             name: objects.cluster.name_any(),
             problems: problems::of(objects),
             rollout: status.rollout,
+            hibernated: condition(&status.conditions, multigres_crds::v1alpha1::HIBERNATED)
+                .is_some_and(|it| it.status == "True"),
             waiting: condition(&status.conditions, CHANGES_WAITING).map(|waiting| waiting.message.clone()),
             topology_server: part(Component::Etcd, topology),
             admin: status.admin.map(|admin| part(Component::MultiAdmin, admin.available)),
@@ -202,8 +210,8 @@ fn databases(objects: &Objects) -> Vec<Database> {
 fn database(objects: &Objects, name: &str) -> Database {
     let status = objects.cluster.status.as_ref().and_then(|status| status.databases.get(name));
     let mut shards: Vec<&MultiShard> =
-        objects.shards.iter().filter(|shard| shard.spec.database == name).collect();
-    shards.sort_by_key(|shard| order(&shard.spec));
+        objects.shards.iter().filter(|shard| shard.spec.database == name && !shard.spec.rests()).collect();
+    shards.sort_by_key(|shard| (!shard.spec.is_published(), order(&shard.spec)));
     let is_about =
         |event: &&Event| shards.iter().any(|shard| shard.metadata.name == event.involved_object.name);
     let failovers = objects.failovers.iter().filter(is_about);
@@ -218,7 +226,11 @@ fn database(objects: &Objects, name: &str) -> Database {
 
 fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
     let MultiShardSpec { database, table_group, shard: range, .. } = &shard.spec;
-    let place = [(labels::DATABASE, database), (labels::TABLE_GROUP, table_group), (labels::SHARD, range)];
+    let place = [
+        (labels::DATABASE, database),
+        (labels::TABLE_GROUP, table_group),
+        (labels::SHARD, &shard.spec.names().label()),
+    ];
     let place = place.map(|(label, value)| (label, value.as_str()));
     let mut found = pods_of(objects, Component::MultiPooler, &place);
     if objects.pods.is_some() {
@@ -236,6 +248,7 @@ fn shard(objects: &Objects, shard: &MultiShard) -> ShardState {
     ShardState {
         table_group: table_group.clone(),
         shard: range.clone(),
+        next_data_version: (!shard.spec.is_published()).then(|| shard.spec.version()),
         serving_writes: status.serving_writes,
         address: shard.address(),
         instances: found,

@@ -144,6 +144,12 @@ impl Drop for TaskHandle {
 }
 
 impl Backups {
+    /// Forgets a shard.
+    pub fn forget(&self, uid: &str) {
+        self.shards.remove(uid);
+        self.gauges.remove(uid);
+    }
+
     /// Creates an empty memory. The waker triggers the reconciliation of a shard when its task has ended.
     pub fn new(
         memories: &Memories,

@@ -86,6 +86,8 @@ pub fn is_copying(shard: &MultiShard) -> bool {
 fn is_restored_from(shard: &MultiShard, source: &MultiShard) -> bool {
     let Some(from) = shard.spec.restore_from.as_deref() else { return false };
     let (names, theirs) = (source_names(shard, from), &source.spec);
+    let names =
+        multigres_crds::names::Shard { version: from.data_version.unwrap_or(theirs.version()), ..names };
     let is_near = shard.namespace() == source.namespace();
     match &from.repository {
         Some(RestoreRepository { s3: Some(read), .. }) => theirs.backup.s3.as_ref().is_some_and(|written| {
@@ -97,7 +99,7 @@ fn is_restored_from(shard: &MultiShard, source: &MultiShard) -> bool {
                 && multigres_crds::names::backup_claim_number(&theirs.first_backup_claim(), &claim.name)
                     .is_some()
         }
-        _ => is_near && names.name() == theirs.names().name(),
+        _ => is_near && names.name() == theirs.names().name() && shard.metadata.name != source.metadata.name,
     }
 }
 

@@ -103,16 +103,18 @@ pub fn key(shard: &MultiShard) -> ShardId {
 }
 
 /// The labels that limit one of the operator's MultigresBackups to a shard.
-pub fn place(shard: &MultiShard) -> [(&'static str, &String); 2] {
-    [(labels::TABLE_GROUP, &shard.spec.table_group), (labels::SHARD, &shard.spec.shard)]
+pub fn place(shard: &MultiShard) -> [(&'static str, String); 2] {
+    [(labels::TABLE_GROUP, shard.spec.table_group.clone()), (labels::SHARD, shard.spec.names().label())]
 }
 
 /// True if a MultigresBackup requests a backup of the shard.
 pub fn is_about(record: &MultigresBackup, shard: &MultiShard) -> bool {
-    let fits = |(label, own): (&str, &String)| record.labels().get(label).is_none_or(|value| value == own);
+    let fits = |(label, own): (&str, String)| record.labels().get(label).is_none_or(|value| *value == own);
+    let is_of_one = record.spec.schedule.is_some() && record.labels().contains_key(labels::SHARD);
     record.namespace() == shard.namespace()
         && record.spec.cluster == shard.spec.cluster
         && record.spec.database == shard.spec.database
+        && (shard.spec.is_published() || is_of_one)
         && (record.spec.schedule.is_none() || place(shard).into_iter().all(fits))
 }
 
@@ -146,7 +148,9 @@ impl Controlled for MultigresBackup {
 
 /// The reason why no backup of the shard is attempted.
 fn held_back(shard: &MultiShard) -> Option<BackupWait> {
-    if shard.spec.paused {
+    if shard.spec.rests() {
+        Some(BackupWait::Hibernated)
+    } else if shard.spec.paused {
         Some(BackupWait::Paused)
     } else {
         (!shard.is_initialized()).then_some(BackupWait::NoData)

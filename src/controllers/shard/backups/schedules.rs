@@ -95,7 +95,7 @@ pub async fn ensure(shard: &MultiShard, cx: &Context, occasion: &str, type_: Bac
 
 fn record_of_shard(shard: &MultiShard, name: String, schedule: &str, type_: BackupType) -> MultigresBackup {
     let mut record = new_record(shard, name, schedule, type_);
-    record.labels_mut().extend(place(shard).map(|(label, value)| (label.to_owned(), value.clone())));
+    record.labels_mut().extend(place(shard).map(|(label, value)| (label.to_owned(), value)));
     record
 }
 

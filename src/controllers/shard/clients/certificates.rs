@@ -59,10 +59,17 @@ async fn renew(
     if !now.is_due(checked, interval(cx, &owner, &key, &shard.spec.pods.object_labels)) {
         return Ok(());
     }
-    let is_new = checked.is_none() && !shard.is_initialized() && !secrets::may_exist(shard, cx, &name);
+    let is_new = checked.is_none()
+        && shard.spec.is_published()
+        && !shard.is_initialized()
+        && !secrets::may_exist(shard, cx, &name);
     let stored = if is_new { None } else { secrets::read(shard, cx, &name).await? };
     let data = stored.map_or_default(data);
     note(&data);
+    // The certificate for clients belongs to the data version that serves.
+    if !shard.spec.is_published() && name == shard.spec.names().server_tls() && !data.is_empty() {
+        return Ok(());
+    }
     check_clock(cx)?;
     let renewed = peers
         .renew(&data, cx.clock.now().0.into())

@@ -91,7 +91,11 @@ pub fn wake_gateways(shard: &MultiShard, cx: &Context) {
 
 fn has_clients(shard: &MultiShard, cx: &Context, import: Option<&ImportStatus>) -> bool {
     let is_unreported = import.is_none() && shard.spec.import_from.is_some();
-    shard.spec.is_direct() && !is_closed(shard, cx) && !is_unreported && !import::is_unfinished(import)
+    shard.spec.is_direct()
+        && shard.spec.is_published()
+        && !is_closed(shard, cx)
+        && !is_unreported
+        && !import::is_unfinished(import)
 }
 
 async fn attempt(shard: &MultiShard, cx: &Context, moved: impl Future<Output = Result<(), ApplyError>>) {

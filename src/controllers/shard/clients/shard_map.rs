@@ -5,7 +5,7 @@ use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_crds::{labels, names};
 
-use crate::controllers::child::secrets::other_shards;
+use crate::controllers::child::secrets::{of_database, other_shards};
 use crate::controllers::child::wanted::Holds;
 use crate::controllers::shard::Context;
 use crate::observe::ObjectKey;
@@ -25,6 +25,11 @@ pub async fn pass_on(shard: &MultiShard, cx: &Context, holds: &mut Holds) {
     let others = other_shards(shard, cx);
     if is_owner {
         holds.objects.extend((!others.is_empty()).then_some(key));
+        return;
+    }
+    if others.iter().all(|other| owner.uid != other.uid_str())
+        && of_database(shard, cx).iter().any(|it| owner.uid == it.uid_str())
+    {
         return;
     }
     let is_held = others.iter().any(|other| owner.uid == other.uid_str() && has_map(other));

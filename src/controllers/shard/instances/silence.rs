@@ -74,14 +74,17 @@ pub fn watch(shard: &MultiShard, cx: &Context, state: &ShardState, pods: &[(Obje
                 told: None,
             };
             let probe = probes.entry(pod.clone()).or_insert_with(new);
-            let follows = || follow(shard.clone(), cx.clone(), pod.clone(), member.id.clone(), probe.node.clone());
+            let follows =
+                || follow(shard.clone(), cx.clone(), pod.clone(), member.id.clone(), probe.node.clone());
             if state.roles.is_silent(&pod) {
                 probe.follower.take_if(|task| task.is_finished());
                 probe.follower.get_or_insert_with(|| AbortOnDropHandle::new(tokio::spawn(follows())));
             } else if member.role.is_some() {
                 let interval = INTERVALS[usize::from(state.roles.primary.as_ref() != Some(&pod))];
                 probe.alarm.take_if(|(used, task)| *used != interval || task.is_finished());
-                probe.alarm.get_or_insert_with(|| (interval, alarm(shard, cx, (address, interval), follows())));
+                probe
+                    .alarm
+                    .get_or_insert_with(|| (interval, alarm(shard, cx, (address, interval), follows())));
             }
         }
     });

@@ -158,7 +158,8 @@ mod tests {
 
     #[test]
     fn only_pods_of_the_stateful_sets_are_instances() {
-        let names = names::Shard { cluster: "c", database: "d", table_group: "default", shard: "0-inf" };
+        let names =
+            names::Shard { cluster: "c", database: "d", table_group: "default", shard: "0-inf", version: 1 };
         let set = names.pool("p");
         for (what, suffix, owner, labeled_as, expected) in [
             ("controlled", "10", Some("StatefulSet"), "10", Some(10)),

@@ -77,7 +77,7 @@ async fn of_own(
         wanted.kept.extend(Attempt::observe(shard, cx, &name).into_log(now));
         return Break(RestoreReport { recovered: recorded(shard), ..RestoreReport::default() });
     }
-    let is_asked = shard.spec.backup.restores_existing();
+    let is_asked = shard.spec.backup.restores_existing() && shard.spec.is_published();
     if is_asked && loses_its_volumes(shard, cx) {
         let trouble = Trouble::passing(Reason::Restoring, "The former volumes are still being deleted.");
         return Break(RestoreReport { trouble: Some(trouble), ..RestoreReport::default() });

@@ -77,10 +77,15 @@ pub async fn roll_out(cluster: &Cluster) -> anyhow::Result<()> {
     all_are_replaced(cluster, &before).await
 }
 
+/// Kills a replica of the operator with SIGKILL.
+pub async fn kill_replica(node: &Node, pod: &Pod) -> anyhow::Result<()> {
+    node.workers()[worker_of(node, pod)?].kill_container(&container(pod, "operator")?).await
+}
+
 /// Kills all replicas of the operator with SIGKILL.
 pub async fn kill_operator(node: &Node) -> anyhow::Result<()> {
     for pod in Api::<Pod>::namespaced(node.client(), OPERATOR_NAMESPACE).list(&ListParams::default()).await? {
-        node.workers()[worker_of(node, &pod)?].kill_container(&container(&pod, "operator")?).await?;
+        kill_replica(node, &pod).await?;
     }
     Ok(())
 }

@@ -135,6 +135,7 @@ impl FieldSource<'_> {
                 join(&(template + ".passwordSecretRef"), rest)
             }
             [Field("password"), ..] => template + ".passwordSecretRef",
+            [Field("standing")] => template + ".dataVersion",
             [Field("directAccess"), Field("tls"), ..] => template + ".tls",
             [Field("directAccess"), ..] => template + ".directAccess",
             [Field("parameters"), ..] => join(&(template + ".postgresql"), path),
@@ -249,7 +250,7 @@ impl FieldSource<'_> {
         let service = host.split('.').next().unwrap_or_default();
         let (database, table_group, shard) =
             (self.database_name(), self.text("/tableGroup"), self.text("/shard"));
-        let unit = names::Shard { cluster, database, table_group, shard };
+        let unit = names::Shard { cluster, database, table_group, shard, version: 1 };
         let gateway = |cell: &str| {
             if self.has("unit") { unit.multigateway(cell) } else { names::multigateway(cluster, cell) }
         };

@@ -67,7 +67,13 @@ fn out_of_range(restore: &Restore<'_>, time: Timestamp, now: &Known<Timestamp>) 
     } else {
         format!("{} can be restored to any moment {}", restore.name(), nearest.join(", or "))
     };
-    Some(format!("{time} is {problem}; {advice}"))
+    let former = restore
+        .versions()
+        .iter()
+        .find(|it| it.standing == Some(multigres_crds::v1alpha1::Standing::Former) && previous.is_none());
+    let former = former
+        .map_or_default(|it| format!(", and its former data with restoreFrom.dataVersion: {}", it.number));
+    Some(format!("{time} is {problem}; {advice}{former}"))
 }
 
 /// True if a source has or had backups, but no time can be restored from them.

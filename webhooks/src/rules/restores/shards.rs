@@ -116,11 +116,13 @@ pub(super) fn match_retained_volumes(
     if unused.is_empty() {
         return false;
     }
-    let mut without = Vec::new();
+    let (mut without, version) = (Vec::new(), restore.from.data_version.unwrap_or(1));
     for group in &restore.database.groups {
         for range in key_ranges(group.shards) {
             let shard = restore.from.shard.as_deref().unwrap_or(&range);
-            if !unused.remove(&names::Shard { cluster, database, table_group: group.name, shard }.backup()) {
+            if !unused
+                .remove(&names::Shard { cluster, database, table_group: group.name, shard, version }.backup())
+            {
                 without.push(format!("{}/{shard}", group.name));
             }
         }
@@ -192,8 +194,13 @@ fn started(cx: &ClusterContext<'_>, database: &Database<'_>) -> (usize, usize) {
     let (mut started, mut all) = (0, 0);
     for group in database.groups.iter().filter(|group| group.instances() > 0) {
         for shard in &key_ranges(group.shards) {
-            let shard =
-                names::Shard { cluster, database: &database.template.name, table_group: group.name, shard };
+            let shard = names::Shard {
+                cluster,
+                database: &database.template.name,
+                table_group: group.name,
+                shard,
+                version: database.template.spec.version(),
+            };
             let claims = claims(cx, &Labels::of_shard(&shard).selector());
             started += usize::from(claims.iter().any(|claim| claim.pool.is_some()));
             all += 1;

@@ -217,7 +217,8 @@ fn a_restore_must_not_write_into_its_source() {
         let source = json!({"repository": {"s3": s3(prefix)}, "cluster": cluster, "database": database});
         [vec![own.clone()], from(source)].concat()
     };
-    let shard = names::Shard { cluster: "c", database: "short", table_group: "default", shard: "0-inf" };
+    let shard =
+        names::Shard { cluster: "c", database: "short", table_group: "default", shard: "0-inf", version: 1 };
     let volume = || from(json!({"repository": {"claim": {"name": shard.backup()}}, "cluster": "former"}));
     assert_found(
         "R02",

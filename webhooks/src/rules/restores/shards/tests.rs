@@ -61,7 +61,8 @@ impl Lookup for Volumes {
 
     fn claims(&self, _: &str, wanted: &StringMap) -> Known<Vec<Claim>> {
         let claim = |&(table_group, shard): &(&str, &str)| {
-            let shard = names::Shard { cluster: self.cluster, database: "full", table_group, shard };
+            let shard =
+                names::Shard { cluster: self.cluster, database: "full", table_group, shard, version: 1 };
             let labels = Labels::of_shard(&shard).selector();
             let claim =
                 Claim { name: shard.backup(), pool: self.pool.map(str::to_owned), ..Claim::default() };
