@@ -42,6 +42,22 @@ fn entries(patterns: &str) -> Result<Regex> {
     Ok(RegexBuilder::new(&patterns.replace('\n', "|")).unicode(false).size_limit(1 << 30).build()?)
 }
 
+/// PostgreSQL 17.12 keeps a version of each column in the option `pg_attver`. The `pg_dump` of an earlier release, such as 18.6, takes
+/// it for a user's, and its server refuses it. Spaces replace it, because the table of contents has the length of each statement.
+fn without_column_versions(contents: &[u8]) -> Result<Vec<u8>> {
+    // No quoted text may begin or end in what is removed.
+    let name = r#"(?:"[^"'$\x00-\x1f]*"|[\w.])+"#;
+    let options = r"(?:pg_attver=\d+\);|(pg_attver=\d+, )|[\w=., -]+?(, pg_attver=\d+))";
+    let statement = Regex::new(&format!(
+        r"(?m-u)^ALTER (?:FOREIGN )?TABLE ONLY {name} ALTER COLUMN {name} SET \({options}"
+    ))?;
+    let mut result = contents.to_vec();
+    for part in statement.captures_iter(contents).filter_map(|found| found.iter().flatten().last()) {
+        result[part.range()].fill(b' ');
+    }
+    Ok(result)
+}
+
 impl Job<'_> {
     /// Dumps the source with a further option. Extensions and their tables are copied separately.
     pub(super) fn dump(&mut self, option: &str) -> Result<()> {
@@ -54,7 +70,9 @@ impl Job<'_> {
         dump.args(
             self.at_source().run(sql!("omitted"))?.lines().map(|omitted| format!("--exclude-{omitted}")),
         );
-        self.insist(dump.ended().and_then(checked))
+        self.insist(dump.ended().and_then(checked))?;
+        let contents = file("dump")?.join("toc.dat");
+        contents.put(without_column_versions(&std::fs::read(&contents)?)?)
     }
 
     /// Restores the dump as the owner of the database. It contains code of the source's users, so no superuser may run it. Without
@@ -187,5 +205,30 @@ impl Job<'_> {
 
     pub(super) fn set_sequences(&self) -> Result<()> {
         self.at_target().tell(&self.at_source().run(sql!("sequences"))?, sql!("set_sequences")).map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_version_of_a_column_is_removed() {
+        for (column, options, left) in [
+            ("a", "pg_attver=1", None),
+            ("\"Ä b\"", "pg_attver=12", None),
+            ("a", "pg_attver=1, n_distinct=5", Some("(n_distinct=5)")),
+            ("a", "n_distinct=-0.5, pg_attver=1", Some("(n_distinct=-0.5)")),
+            ("\"'\"", "pg_attver=1", Some("(pg_attver=1)")),
+        ] {
+            let before = format!(");\nALTER TABLE ONLY public.t ALTER COLUMN {column} SET ({options});\n");
+            let after =
+                String::from_utf8(super::without_column_versions(before.as_bytes()).unwrap()).unwrap();
+            assert_eq!(after.len(), before.len());
+            assert!(
+                after
+                    .replace(' ', "")
+                    .ends_with(&left.map_or(");\n\n".to_owned(), |it| format!("SET{it};\n"))),
+                "{after}"
+            );
+        }
     }
 }
