@@ -83,6 +83,7 @@ pub async fn plan(
             return Some(report::waiting(before, &obstacle));
         }
     };
+    let status = if shard.spec.is_published() { status } else { report::of_upgrade(status) };
     if status.step.is_final() {
         cx.events.once(shard, EventReason::ImportEnded, status.message.clone()).await;
     }

@@ -285,6 +285,7 @@ pub async fn gateways_follow_a_restore_and_a_hibernation(bench: &mut Bench) -> a
         "\nspec:\n  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Delete}\n",
     );
     manifest.text = manifest.text.replace("  databases:\n", "  databases:\n    connection: Gateway\n");
+    manifest.text += "        resources: {requests: {cpu: 20m, memory: 256Mi}}\n";
     crate::cluster::create_namespace(&bench.node, manifest.namespace).await?;
     let mut cluster = Cluster::serving(&bench.node, &bench.report, manifest).await?;
     cluster.ready().await?;

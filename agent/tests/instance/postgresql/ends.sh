@@ -21,6 +21,7 @@ cause
 read -r server <"$PGDATA/postmaster.pid"
 kill -KILL "$server"
 await test ! -e "/proc/$server"
+# shellcheck disable=SC2016 # The inner shell expands the variable.
 await sh -c '! ls -l /proc/[0-9]*/cwd 2>/dev/null | grep -q "$PGDATA"'
 start
 cause

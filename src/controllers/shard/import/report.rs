@@ -127,6 +127,18 @@ pub fn status(job: &str, found: &Found, is_backed_up: bool, progress: Progress) 
     }
 }
 
+/// Removes the advice about `importFrom`, which the manifest of an upgrade does not have.
+pub fn of_upgrade(status: ImportStatus) -> ImportStatus {
+    let changes = [
+        ("remove importFrom", "set dataVersion back"),
+        ("To let it take over, set importFrom.cutover.", "It takes over once its instances are ready."),
+        ("add them to importFrom.exclude.extensions", "drop them"),
+        (", or use importFrom.exclude", ""),
+    ];
+    let message = changes.iter().fold(status.message, |message, (from, to)| message.replace(from, to));
+    ImportStatus { message, ..status }
+}
+
 fn running(task: Task, stage: Option<Stage>, is_backed_up: bool) -> (ImportStep, String) {
     let (step, message) = match (task, stage) {
         (Task::Release, _) => (ImportStep::Stopping, "The subscription and its slot are being removed."),
