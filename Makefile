@@ -36,7 +36,7 @@ IMAGE ?= multigres-operator:$(VERSION)
 IMAGE_ARGS := --build-arg VERSION=$(VERSION) --build-arg COMMIT=$$(git rev-parse --short=12 HEAD 2>/dev/null) \
 	$(foreach name,BUILDER BASE PROFILE,$(if $($(name)),--build-arg $(name)=$($(name)))) $(IMAGE_FLAGS)
 
-.PHONY: image image-test help $(TIERS) real-nodes check lint format-check clippy shellcheck integration fuzz e2e upgrade soak soak-anything
+.PHONY: image image-test help $(TIERS) test-kubernetes real-nodes check lint format-check clippy shellcheck integration fuzz e2e upgrade soak soak-anything
 .PHONY: soak-differential soak-world soak-memory soak-roundtrip soak-node testbed testbed-real testbed-program operator-program agent-program generate demo demo-down
 
 help: ## Show this help
@@ -51,6 +51,10 @@ test test-node test-all: export TESTBED_REAL = $(REAL_NODES)
 $(TIERS):
 	@[ -n "$(REAL_NODES)" ] || echo "e2e: skipped here: $(NO_REAL_NODES)"
 	@tests/run.sh $@ $(CARGO_TEST)
+
+test-kubernetes: export TESTBED_REAL = 1
+test-kubernetes: real-nodes ## Run the main job on real nodes with the oldest and the newest Kubernetes, or one of them: KUBERNETES=newest
+	for version in $(or $(KUBERNETES),oldest newest); do KUBERNETES=$$version tests/run.sh $@ $(CARGO_TEST) || exit; done
 
 real-nodes:
 	@[ "$(REAL_NODES)" = yes ] || { echo "$(NO_REAL_NODES)" >&2; exit 1; }

@@ -112,6 +112,8 @@ if has test; then
     phase "unit tests" timed --lib --bins --
     phase "offline tests" tests_of offline
     phase "admission and reconciling" tests_of integration "$waiting"
+fi
+if has test || [[ $tier == test-kubernetes ]]; then
     phase "main job on a real node" tests_of main-job
 fi
 if has test-api; then

@@ -13,16 +13,18 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
-    - uses: actions/checkout@v4
-    - uses: actions/setup-go@v5
+    - uses: actions/checkout@v6
+    - uses: actions/setup-go@v6
       with:
         go-version: "1.27"
         cache: false
+    - uses: mamba-org/setup-micromamba@v3
+      with:
+        init-shell: none
     - name: The tag is the version
       run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)"
-    - name: Lists of packages, by which promtool is found
-      run: sudo apt-get update --quiet
-    - run: make test-all
+    - name: make test-all, as root
+      run: sudo --preserve-env env "PATH=$PATH" make real-nodes test-all
 
   image:
     needs: test
@@ -38,17 +40,17 @@ jobs:
       contents: read
       packages: write
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v6
     - uses: ./.github/actions/published-names
-    - uses: docker/login-action@v3
+    - uses: docker/login-action@v4
       with:
         registry: ghcr.io
         username: ${{ github.actor }}
         password: ${{ secrets.GITHUB_TOKEN }}
-    - uses: docker/setup-buildx-action@v3
+    - uses: docker/setup-buildx-action@v4
     - id: version
       run: echo "number=${GITHUB_REF_NAME#v}" >> "$GITHUB_OUTPUT"
-    - uses: docker/build-push-action@v6
+    - uses: docker/build-push-action@v7
       with:
         context: .
         push: true
@@ -67,14 +69,14 @@ jobs:
       contents: write
       packages: write
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/checkout@v6
     - uses: ./.github/actions/published-names
-    - uses: docker/login-action@v3
+    - uses: docker/login-action@v4
       with:
         registry: ghcr.io
         username: ${{ github.actor }}
         password: ${{ secrets.GITHUB_TOKEN }}
-    - uses: docker/setup-buildx-action@v3
+    - uses: docker/setup-buildx-action@v4
     - name: One image for both architectures
       run: |
         version="${GITHUB_REF_NAME#v}"

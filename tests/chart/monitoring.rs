@@ -349,9 +349,11 @@ fn each_alert_fires_only_for_its_fault() {
     let cases = CASES.iter().map(|(case, series, fires)| situation(case, series, *fires));
     let (stalled, lasting): (Vec<Value>, Vec<String>) =
         Reason::iter().filter(|reason| reason.is_lasting()).map(stalled).unzip();
-    let tests: Vec<Value> = cases.chain(stalled).collect();
-    let tests = json!({ "rule_files": ["rules.json"], "evaluation_interval": "30s", "tests": tests });
-    promtool("test", rules, Some(&tests));
+    // A stall lasts 70 minutes, and needs no look at each sample.
+    for (tests, interval) in [(cases.collect(), "30s"), (stalled, "5m")] {
+        let tests = json!({ "rule_files": ["rules.json"], "evaluation_interval": interval, "tests": tests });
+        promtool("test", rules, Some(&tests));
+    }
     let mut tested: BTreeSet<&str> = CASES.iter().filter_map(|(_, _, fires)| *fires).collect();
     tested.extend(lasting.iter().map(String::as_str));
     let alerts = rules["groups"][0]["rules"].as_array().unwrap().iter();

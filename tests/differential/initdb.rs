@@ -115,9 +115,7 @@ async fn compare_extensions(servers: &[Server]) {
 
 #[tokio::test]
 async fn initdb_and_its_extensions_agree_with_admission() {
-    let Some(servers) = VERSIONS.map(Server::new).into_iter().collect::<Option<Vec<_>>>() else {
-        return testbed::report("initdb: not compared with PostgreSQL, which is installed with micromamba");
-    };
+    let servers = VERSIONS.map(Server::new);
     compare_extensions(&servers).await;
     let locales = tempfile::tempdir().unwrap();
     if !compile_locales(locales.path()) {

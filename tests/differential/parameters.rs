@@ -109,11 +109,7 @@ async fn compare(server: &Server, name: &str, value: &str) -> Result<String, Str
 
 #[tokio::test]
 async fn postgresql_agrees_with_admission() {
-    let Some(servers) = VERSIONS.map(Server::new).into_iter().collect::<Option<Vec<_>>>() else {
-        return testbed::report(
-            "parameters: not compared with PostgreSQL, which is installed with micromamba",
-        );
-    };
+    let servers = VERSIONS.map(Server::new);
     // Each server also gets the parameters of the other versions.
     let mut listed = Vec::new();
     for server in &servers {

@@ -56,7 +56,8 @@ impl Bench {
         let operator = earlier_build().unwrap_or_else(|| PathBuf::from(OPERATOR));
         let mut images = options.images.clone();
         images.extend([Image::operator(operator.clone()), Image::versitygw()]);
-        images.extend(wants_postgresql_18().then(|| Image::postgres_18("18")));
+        images.extend(wants_postgresql("18").then(|| Image::postgres_18("18")));
+        images.extend(wants_postgresql("19").then(Image::pgctld_19));
         let audit_log = Some(EVIDENCE.log("audit"));
         let crds = serde_saphyr::from_multiple::<Value>(&output(&operator, &["crds"])?)?;
         let crds = crds.into_iter().map(serde_json::from_value).collect::<Result<_, _>>()?;
@@ -251,18 +252,19 @@ pub async fn delete_namespace(node: &Node, name: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn wants_postgresql_18() -> bool {
-    std::env::var("POSTGRES").is_ok_and(|major| major == "18")
+fn wants_postgresql(major: &str) -> bool {
+    std::env::var("POSTGRES").is_ok_and(|wanted| wanted == major)
 }
 
-/// With `POSTGRES=18`, gives a manifest that version.
+/// With `POSTGRES=18` or `POSTGRES=19`, gives a manifest that version.
 pub fn with_wanted_postgresql(manifest: &str) -> String {
-    let images = if wants_postgresql_18() {
-        "images: {postgres: \"postgres:18\", pgctld: "
-    } else {
-        "images: {postgres: "
-    };
-    manifest.replace("images: {postgres: ", images)
+    if wants_postgresql("19") {
+        let usual = r#"postgres: "localhost/multigres/pgctld:v0.1.0", multiPooler: "localhost/multigres/multigres:v0.1.0""#;
+        return manifest
+            .replace(usual, &usual.replace("/multigres:", "/pgctld:").replace("v0.1.0", "v0.1.0-pg19"));
+    }
+    let own = if wants_postgresql("18") { "\"postgres:18\", pgctld: " } else { "" };
+    manifest.replace("images: {postgres: ", &format!("images: {{postgres: {own}"))
 }
 
 /// Lets the instances mount their backup volume, so that standbys take backups, and scenarios can damage these.

@@ -54,7 +54,8 @@ async fn the_chart_can_be_installed_upgraded_rolled_back_and_removed() {
     let older = older.to_string();
     kubectl.must(["patch", "crd", "multishards.multigres.com", "--type=json", "-p", &older]).await.unwrap();
 
-    helm.must(with(&["upgrade"], &["--set", "replicas=3"])).await.unwrap();
+    // Helm 4 changes a field that kubectl has written only with this option.
+    helm.must(with(&["upgrade"], &["--set", "replicas=3", "--force-conflicts"])).await.unwrap();
     assert_eq!(replicas(&control_plane).await, "3");
     let get = [&["get"], &webhooks[..], &["-o", "jsonpath={.webhooks[0].clientConfig.caBundle}"]].concat();
     assert_eq!(kubectl.must(get).await.unwrap(), "Cg==");

@@ -39,11 +39,7 @@ async fn owned(client: &Client, role: &str) -> String {
 
 #[tokio::test]
 async fn ten_thousand_tables_get_a_second_owner_beside_a_long_reader() {
-    let Some(instance) =
-        Instance::with("17.10", with_roles(&[("first", "owner"), ("old", "readOnly")])).await
-    else {
-        return;
-    };
+    let instance = Instance::with("17.10", with_roles(&[("first", "owner"), ("old", "readOnly")])).await;
     let (admin, first) = (operator(&instance).await, instance.login("first", MAIN).await.unwrap());
     let tables = "do $$ begin for n in 1..10000 loop execute format('create table t%s (v int)', n); commit; end loop; end $$";
     value(&first, tables).await;
@@ -88,7 +84,7 @@ async fn ten_thousand_tables_get_a_second_owner_beside_a_long_reader() {
 #[tokio::test]
 async fn a_former_owner_loses_each_kind_of_object_once_it_is_free() {
     for (version, database) in [("15.18", MAIN), ("18.6", "wiki")] {
-        let Some(instance) = Instance::with(version, with_roles(&[("web", "owner")])).await else { return };
+        let instance = Instance::with(version, with_roles(&[("web", "owner")])).await;
         let (admin, inside) =
             (operator(&instance).await, instance.login("postgres", database).await.unwrap());
         let objects = include_str!("ownership/work.sh").split("<<'SQL'\n").nth(1).unwrap();
@@ -136,7 +132,7 @@ const OWNERS: &str = "select datdba::regrole from pg_database where datname = cu
 #[tokio::test]
 async fn a_change_of_owners_can_be_taken_back_halfway() {
     let fields = || json!({"roles": [{"name": "web", "access": "owner"}]});
-    let Some(instance) = Instance::plain("17.10", shard("Group", fields())).await else { return };
+    let instance = Instance::plain("17.10", shard("Group", fields())).await;
     let (admin, reader) = (operator(&instance).await, instance.admin().await);
     value(&admin, MULTIGRES).await;
     converge(&admin, &instance.shard.spec).await;
@@ -155,7 +151,7 @@ async fn a_change_of_owners_can_be_taken_back_halfway() {
 
 #[tokio::test]
 async fn the_first_roles_do_not_wait_for_a_migration() {
-    let Some(instance) = Instance::with("17.10", json!({})).await else { return };
+    let instance = Instance::with("17.10", json!({})).await;
     let (admin, migration) = (operator(&instance).await, instance.admin().await);
     value(&admin, "create schema shop; create table held (); create table shop.orders (id serial); create table salary ()").await;
     value(&migration, "begin; alter table held add v int").await;
@@ -175,7 +171,7 @@ async fn the_first_roles_do_not_wait_for_a_migration() {
 
 #[tokio::test]
 async fn an_owner_that_leaves_a_database_leaves_its_objects() {
-    let Some(instance) = Instance::with("17.10", with_roles(&[("web", "owner")])).await else { return };
+    let instance = Instance::with("17.10", with_roles(&[("web", "owner")])).await;
     assert!(
         instance
             .can(
@@ -193,7 +189,7 @@ async fn an_owner_that_leaves_a_database_leaves_its_objects() {
 
 #[tokio::test]
 async fn a_former_owner_keeps_what_is_not_part_of_the_database() {
-    let Some(instance) = Instance::with("17.10", with_roles(&[("web", "owner")])).await else { return };
+    let instance = Instance::with("17.10", with_roles(&[("web", "owner")])).await;
     let (admin, wiki) = (operator(&instance).await, instance.login("postgres", "wiki").await.unwrap());
     for (client, name) in [(&admin, "near"), (&wiki, "far")] {
         let create = format!(
@@ -215,7 +211,7 @@ async fn a_former_owner_keeps_what_is_not_part_of_the_database() {
 
 #[tokio::test]
 async fn an_owner_that_becomes_a_superuser_halfway_keeps_its_objects() {
-    let Some(instance) = Instance::with("17.10", with_roles(&[("first", "owner")])).await else { return };
+    let instance = Instance::with("17.10", with_roles(&[("first", "owner")])).await;
     let admin = operator(&instance).await;
     assert!(instance.can("first", MAIN, "create table kept ()").await);
     declare(&admin, &spec(&[("first", "owner"), ("second", "owner")])).await;
@@ -226,7 +222,7 @@ async fn an_owner_that_becomes_a_superuser_halfway_keeps_its_objects() {
 
 #[tokio::test]
 async fn a_second_owner_gets_the_tables_of_a_running_migration() {
-    let Some(instance) = Instance::with("17.10", with_roles(&[("first", "owner")])).await else { return };
+    let instance = Instance::with("17.10", with_roles(&[("first", "owner")])).await;
     let (admin, migration) = (operator(&instance).await, instance.login("first", MAIN).await.unwrap());
     let process = value(&migration, "begin; select pg_backend_pid(); create table unseen ()").await;
     declare(&admin, &spec(&[("first", "owner"), ("second", "owner")])).await;

@@ -38,9 +38,9 @@ struct Instance {
 
 impl Instance {
     /// A server with the databases of the sample, and a role that the operator does not know.
-    async fn start(version: &'static str) -> Option<Self> {
+    async fn start(version: &'static str) -> Self {
         let cluster = serde_saphyr::from_str(include_str!("../samples/further-databases.yaml")).unwrap();
-        let mut instance = Self::plain(version, resolve::shards(&cluster).next().unwrap()).await?;
+        let mut instance = Self::plain(version, resolve::shards(&cluster).next().unwrap()).await;
         instance.shard.spec.further_databases[0].initdb = None;
         let client = instance.admin().await;
         value(&client, MULTIGRES).await;
@@ -51,24 +51,24 @@ impl Instance {
             assert!(instance.login("manual", &database.name).await.is_none(), "a new database is closed");
         }
         converge(&client, &instance.shard.spec).await;
-        Some(instance)
+        instance
     }
 
     /// A server of a new cluster whose database has these fields.
-    async fn with(version: &'static str, fields: Value) -> Option<Self> {
-        let instance = Self::plain(version, shard("Themselves", fields)).await?;
+    async fn with(version: &'static str, fields: Value) -> Self {
+        let instance = Self::plain(version, shard("Themselves", fields)).await;
         value(&instance.admin().await, MULTIGRES).await;
         converge(&instance.admin().await, &instance.shard.spec).await;
-        Some(instance)
+        instance
     }
 
     /// A server that the operator has not touched.
-    async fn plain(version: &'static str, shard: MultiShard) -> Option<Self> {
-        let (server, port) = (Server::new(version)?, testbed::free_port(Ipv4Addr::LOCALHOST.into()).unwrap());
+    async fn plain(version: &'static str, shard: MultiShard) -> Self {
+        let (server, port) = (Server::new(version), testbed::free_port(Ipv4Addr::LOCALHOST.into()).unwrap());
         let (running, client) = server.start(&listening(port)).await.unwrap();
         value(&client, &format!("create database \"{MAIN}\"")).await;
         value(&client, "alter role postgres password 'word'; create role manual login").await;
-        Some(Self { running, server, port, shard })
+        Self { running, server, port, shard }
     }
 
     async fn admin(&self) -> Client {
@@ -202,7 +202,7 @@ async fn declare(client: &Client, spec: &MultiShardSpec) {
 #[tokio::test]
 async fn each_role_reaches_only_its_own_database() {
     for version in ["15.18", "18.6"] {
-        let Some(instance) = Instance::start(version).await else { return };
+        let instance = Instance::start(version).await;
         let (admin, mut spec) =
             (instance.login("postgres", MAIN).await.unwrap(), instance.shard.spec.clone());
         let wiki = instance.login("wiki", "team-wiki").await.unwrap();
@@ -250,7 +250,7 @@ async fn each_role_reaches_only_its_own_database() {
 
 #[tokio::test]
 async fn no_indirect_right_keeps_another_database_open() {
-    let Some(instance) = Instance::start("17.10").await else { return };
+    let instance = Instance::start("17.10").await;
     let admin = instance.login("postgres", MAIN).await.unwrap();
     for opening in [
         "grant pg_monitor to git",
@@ -272,7 +272,7 @@ async fn no_indirect_right_keeps_another_database_open() {
 
 #[tokio::test]
 async fn own_rules_neither_lock_out_the_components_nor_open_a_database() {
-    let Some(Instance { running, server, port, mut shard }) = Instance::start("17.10").await else { return };
+    let Instance { running, server, port, mut shard } = Instance::start("17.10").await;
     drop(running);
     let rules = json!([
         {"type": "host", "roles": ["git"], "address": "127.0.0.0/8", "method": "scram-sha-256"},

@@ -27,8 +27,8 @@ async fn assert_shared(instance: &Instance, database: &str, creator: &str, schem
 #[tokio::test]
 async fn ordinary_work_gives_the_same_results_as_in_a_plain_postgresql() {
     for version in ["15.18", "17.10", "18.6"] {
-        let Some(ours) = Instance::with(version, json!({"roles": roles(&["web"])})).await else { return };
-        let plain = Instance::plain(version, ours.shard.clone()).await.unwrap();
+        let ours = Instance::with(version, json!({"roles": roles(&["web"])})).await;
+        let plain = Instance::plain(version, ours.shard.clone()).await;
         value(
             &plain.admin().await,
             &format!("create role web login createdb; alter database \"{MAIN}\" owner to web"),
@@ -46,7 +46,7 @@ async fn ordinary_work_gives_the_same_results_as_in_a_plain_postgresql() {
 #[tokio::test]
 async fn owners_share_their_objects_whenever_they_come_and_go() {
     let fields = |owners: &[&str]| json!({"roles": roles(owners), "furtherDatabases": [{"name": "wiki", "roles": roles(owners)}]});
-    let Some(instance) = Instance::with("17.10", fields(&["first"])).await else { return };
+    let instance = Instance::with("17.10", fields(&["first"])).await;
     let mut tables = Vec::new();
     instance.run("first", "createdb private").unwrap();
     for owners in [&["first"][..], &["first", "second"], &["second"], &["third"]] {
@@ -78,7 +78,7 @@ async fn owners_share_their_objects_whenever_they_come_and_go() {
 async fn a_database_that_is_created_again_gets_its_rights_back() {
     for owners_act_as in ["Themselves", "Group"] {
         let fields = json!({"furtherDatabases": [{"name": "wiki", "roles": roles(&["web"])}]});
-        let Some(instance) = Instance::with("17.10", json!({})).await else { return };
+        let instance = Instance::with("17.10", json!({})).await;
         let spec = shard(owners_act_as, fields).spec;
         converge(&instance.admin().await, &spec).await;
         instance
@@ -99,7 +99,7 @@ async fn a_database_that_is_created_again_gets_its_rights_back() {
 #[tokio::test]
 async fn a_stored_cluster_gets_working_dumps_and_changes_its_owners_only_on_request() {
     let fields = || json!({"roles": roles(&["web"])});
-    let Some(instance) = Instance::plain("17.10", shard("Group", fields())).await else { return };
+    let instance = Instance::plain("17.10", shard("Group", fields())).await;
     let admin = instance.admin().await;
     // Earlier releases gave readers no sequences.
     let access = multigres_planner::logins::ACCESS

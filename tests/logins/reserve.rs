@@ -9,11 +9,8 @@ const WAITING: &str = "select count(*) from pg_stat_activity where wait_event = 
 
 #[tokio::test]
 async fn no_session_is_ended_while_its_commit_waits_for_a_standby() {
-    let Some(Instance { running, server, port, shard }) =
-        Instance::plain("17.10", shard("Themselves", json!({}))).await
-    else {
-        return;
-    };
+    let Instance { running, server, port, shard } =
+        Instance::plain("17.10", shard("Themselves", json!({}))).await;
     drop(running);
     let limits =
         "max_connections = 8\nsuperuser_reserved_connections = 6\nsynchronous_standby_names = 'absent'";

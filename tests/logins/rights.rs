@@ -6,7 +6,7 @@ use super::*;
 async fn a_replaced_view_stays_closed_however_old_it_is() {
     let roles = json!([{"name": "app", "access": "owner"}, {"name": "analyst", "access": "readOnly"}]);
     for version in ["15.18", "18.6"] {
-        let Some(instance) = Instance::with(version, json!({"roles": roles})).await else { return };
+        let instance = Instance::with(version, json!({"roles": roles})).await;
         let close = "create view salaries as select 1; revoke all on salaries from multigres_read_only";
         assert!(instance.can("app", MAIN, close).await);
         instance.run("postgres", "vacuumdb --all --freeze").unwrap();

@@ -26,7 +26,7 @@ async fn each_role_has_what_it_declares_and_no_more() {
         let more = json!({"attributes": ["createrole"], "memberOf": ["pg_checkpoint"]});
         let (mut all, has_icu) = (fields(&more), version != "15.18");
         all["furtherDatabases"][1]["initdb"]["icuLocale"] = json!(has_icu.then_some("de-DE"));
-        let Some(instance) = Instance::with(version, all).await else { return };
+        let instance = Instance::with(version, all).await;
         for (role, open) in [
             ("app", &["git", "team-wiki"][..]),
             ("team", &[]),
@@ -66,9 +66,7 @@ async fn each_role_has_what_it_declares_and_no_more() {
 
 #[tokio::test]
 async fn createrole_takes_no_name_in_advance() {
-    let Some(instance) = Instance::with("17.10", fields(&json!({"attributes": ["createrole"]}))).await else {
-        return;
-    };
+    let instance = Instance::with("17.10", fields(&json!({"attributes": ["createrole"]}))).await;
     let names = "create role multigres_read_only login; create role multigres_read_write; create role multigres_owner role app; \
                  create role shop role app; create role helper login";
     assert!(instance.can("app", "git", names).await);

@@ -25,7 +25,7 @@ fn with_range(instance: &Instance, range: &str) -> String {
 async fn a_shard_holds_the_keys_that_multigres_would_route_to_it() {
     for version in ["15.18", "18.6"] {
         let roles = json!({"roles": [{"name": "web", "access": "owner"}]});
-        let Some(instance) = Instance::with(version, roles).await else { return };
+        let instance = Instance::with(version, roles).await;
         let (admin, web) = (instance.admin().await, instance.login("web", MAIN).await.unwrap());
         assert_eq!(value(&admin, "select to_regnamespace('multigres_shard')").await, "");
         for (key, byte) in EXAMPLES {
@@ -51,7 +51,7 @@ async fn a_shard_holds_the_keys_that_multigres_would_route_to_it() {
 
 #[tokio::test]
 async fn a_stored_shard_gets_the_new_guard_and_keeps_its_first() {
-    let Some(instance) = Instance::with("17.10", json!({})).await else { return };
+    let instance = Instance::with("17.10", json!({})).await;
     let (admin, protection) = (instance.admin().await, with_range(&instance, "0-80"));
     value(&admin, &protection).await;
     let earlier = "do $$ begin execute (select 'drop function ' || string_agg(oid::regprocedure::text, ', ') from pg_proc \

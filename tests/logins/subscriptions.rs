@@ -11,7 +11,7 @@ const INSPECTION: &str = include_str!("../../src/topology/postgres/inspection.sq
 #[tokio::test]
 async fn subscriptions_that_wait_for_no_standby_are_found_and_corrected_in_each_database() {
     for version in ["15.18", "18.6"] {
-        let Some(instance) = Instance::plain(version, shard("Themselves", json!({}))).await else { return };
+        let instance = Instance::plain(version, shard("Themselves", json!({}))).await;
         let owner = instance.admin().await;
         for (name, options, is_enabled) in [
             ("plain", "", true),
@@ -40,7 +40,7 @@ async fn subscriptions_that_wait_for_no_standby_are_found_and_corrected_in_each_
 
 #[tokio::test]
 async fn a_corrected_subscription_confirms_no_row_that_its_standby_lacks() {
-    let (Some(source), Some(target)) = (Server::new("18.6"), Server::new("18.6")) else { return };
+    let (source, target) = (Server::new("18.6"), Server::new("18.6"));
     let (_source, publisher) = source.start("").await.unwrap();
     let settings = "synchronous_standby_names = 'absent'\nwal_receiver_status_interval = 1";
     let (_target, subscriber) = target.start(settings).await.unwrap();

@@ -22,19 +22,19 @@ const FOREIGN: &str = "createdb other; export PGDATABASE=other; psql -Xqc \"$MUL
     pg_dump -Fc -f old.dump; pg_dump --clean --if-exists -f old.sql; pg_dump --data-only --disable-triggers -f rows.sql
     pg_dump --data-only --inserts -n multigres -f inserts.sql";
 
-async fn with_dumps(version: &'static str) -> Option<Instance> {
+async fn with_dumps(version: &'static str) -> Instance {
     let roles = json!([{"name": "web", "access": "owner", "memberOf": ["pg_write_all_data"]}, {"name": "cdc", "access": "readOnly", "attributes": ["replication"]}]);
-    let instance = Instance::with(version, json!({"roles": roles})).await?;
+    let instance = Instance::with(version, json!({"roles": roles})).await;
     instance
         .run("postgres", &format!("MULTIGRES={}; {FOREIGN}", multigres_planner::shell::quote(MULTIGRES)))
         .unwrap();
-    Some(instance)
+    instance
 }
 
 #[tokio::test]
 async fn no_restore_and_no_statement_changes_them() {
     for version in ["15.18", "18.6"] {
-        let Some(instance) = with_dumps(version).await else { return };
+        let instance = with_dumps(version).await;
         let admin = instance.admin().await;
         assert_eq!(value(&admin, RULE).await, "3 1 a_0 {a_0,a_1}");
         let before = value(&admin, STATE).await;
@@ -86,7 +86,7 @@ async fn no_restore_and_no_statement_changes_them() {
 
 #[tokio::test]
 async fn dumps_and_publications_leave_them_out() {
-    let Some(instance) = with_dumps("17.10").await else { return };
+    let instance = with_dumps("17.10").await;
     let admin = instance.admin().await;
     value(&admin, "create table orders (id serial primary key); insert into orders default values; create publication every for all tables").await;
     for role in ["postgres", "web", "cdc"] {
@@ -101,7 +101,7 @@ async fn dumps_and_publications_leave_them_out() {
             && !instance.can("web", MAIN, "table multigres.heartbeat").await
     );
 
-    let subscriber = Instance::plain("17.10", instance.shard.clone()).await.unwrap();
+    let subscriber = Instance::plain("17.10", instance.shard.clone()).await;
     let source = format!("host=127.0.0.1 port={} user=cdc dbname={MAIN}", instance.port);
     let subscribe = format!(
         "pg_dump -sxO --no-publications '{source}' | psql -X; psql -Xc \"create subscription copy connection '{source}' publication every\""
@@ -123,7 +123,7 @@ const COMPARED: &str = "select count(*) from pg_trigger it where not tgisinterna
 #[tokio::test]
 async fn a_comparison_of_schemas_sees_no_guard() {
     for version in ["15.18", "18.6"] {
-        let Some(instance) = Instance::with(version, json!({})).await else { return };
+        let instance = Instance::with(version, json!({})).await;
         let (admin, reader) = (instance.admin().await, instance.admin().await);
         assert_eq!(value(&admin, COMPARED).await, "0");
         // The guards of an earlier release, while a consumer copies the table.
@@ -144,7 +144,7 @@ async fn tables_that_cannot_be_replaced_are_still_guarded() {
         "create view beats as table multigres.heartbeat",
         "alter table multigres.heartbeat add later int default 1",
     ] {
-        let Some(instance) = Instance::plain("17.10", shard("Group", json!({}))).await else { return };
+        let instance = Instance::plain("17.10", shard("Group", json!({}))).await;
         let admin = instance.admin().await;
         value(&admin, &format!("{MULTIGRES}; {obstacle}")).await;
         let rows = "select to_json(it) from multigres.heartbeat it";
@@ -161,7 +161,7 @@ async fn tables_that_cannot_be_replaced_are_still_guarded() {
 
 #[tokio::test]
 async fn a_new_database_gets_them_again_whatever_was_restored_into_it() {
-    let Some(instance) = with_dumps("17.10").await else { return };
+    let instance = with_dumps("17.10").await;
     let cohort = ["0", "1"].map(|name| PoolerId { cell: "a".to_owned(), name: name.to_owned() });
     for restore in
         ["", "pg_restore -d $PGDATABASE old.dump", "pg_restore -U web --no-owner -d $PGDATABASE old.dump"]

@@ -38,15 +38,14 @@ impl Drop for Running {
 }
 
 impl Server {
-    /// None on a machine without `micromamba`.
-    pub fn new(version: &'static str) -> Option<Self> {
-        let programs = testbed::conda::environment(&format!("postgresql={version}")).unwrap()?.join("bin");
+    pub fn new(version: &'static str) -> Self {
+        let programs = testbed::conda::environment(&format!("postgresql={version}")).unwrap().join("bin");
         let server = Self { version, programs, directory: tempfile::tempdir().unwrap() };
         let arguments = ["--no-sync", "--auth=trust", "--username=postgres", "--encoding=UTF8", "--locale=C"];
         let output = server.command("initdb").args(arguments).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         server.configure();
-        Some(server)
+        server
     }
 
     /// A standby of this server, which must be running.

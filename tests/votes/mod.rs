@@ -72,7 +72,7 @@ async fn protect(client: &Client) {
 
 #[tokio::test]
 async fn a_standby_votes_with_all_of_its_wal() {
-    let Some(primary) = Server::new("17.10") else { return };
+    let primary = Server::new("17.10");
     let (leading, writer) = primary.start("").await.unwrap();
     protect(&writer).await;
     let standby = primary.standby();
@@ -104,7 +104,7 @@ async fn a_standby_votes_with_all_of_its_wal() {
 
 #[tokio::test]
 async fn a_new_copy_votes_only_on_request_or_after_it_has_caught_up() {
-    let Some(primary) = Server::new("17.10") else { return };
+    let primary = Server::new("17.10");
     let (_leading, writer) = primary.start("").await.unwrap();
     protect(&writer).await;
     let standby = primary.standby();

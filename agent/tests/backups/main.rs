@@ -41,7 +41,7 @@ mod postgresql {
 
     /// Compares the output of a scene with the lines in it that begin with `#>`.
     fn check(scene: &str) {
-        let Some(server) = Server::new("17.10") else { return };
+        let server = Server::new("17.10");
         let script = std::fs::read_to_string(format!("{TESTS}/{scene}")).unwrap();
         let expected: Vec<&str> = script.lines().filter_map(|line| line.strip_prefix("#> ")).collect();
         assert_eq!(play(&server, scene).lines().collect::<Vec<_>>(), expected);

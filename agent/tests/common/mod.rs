@@ -30,7 +30,10 @@ pub fn run(script: &str, variables: &[(&str, &str)]) -> (String, String) {
     let root = tempfile::tempdir().unwrap();
     let hosts = ["data/pg_sockets", "hosts/a", "hosts/b", "hosts/c"];
     let _servers = hosts.map(|host| FakeServer::start(root.path(), host));
-    let (_, output, errors) = finish(Command::new("sh").envs(variables.iter().copied()), root.path(), script);
+    // A script cannot trap a signal that it inherits as ignored, as under `nohup`.
+    let mut shell = Command::new("env");
+    shell.args(["--default-signal=HUP,INT,QUIT", "sh"]).envs(variables.iter().copied());
+    let (_, output, errors) = finish(&mut shell, root.path(), script);
     (output, errors)
 }
 

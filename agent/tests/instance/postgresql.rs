@@ -4,7 +4,7 @@ use crate::common::play;
 use crate::common::postgres::Server;
 
 fn check(versions: &[&'static str], scene: &str, expected: &str) {
-    for server in versions.iter().copied().filter_map(Server::new) {
+    for server in versions.iter().copied().map(Server::new) {
         assert_eq!(play(&server, &format!("instance/postgresql/{scene}.sh")), expected, "{}", server.version);
     }
 }
@@ -99,7 +99,7 @@ a stop is no failure
 
 #[test]
 fn no_statement_brings_a_password_into_the_log_of_postgresql() {
-    for server in ["15", "18"].into_iter().filter_map(Server::new) {
+    for server in ["15", "18"].into_iter().map(Server::new) {
         let log = play(&server, "instance/postgresql/log.sh");
         let leaks: Vec<&str> = log.lines().filter(|line| line.contains("hunter2")).collect();
         assert!(leaks.is_empty(), "{}: {leaks:#?}", server.version);

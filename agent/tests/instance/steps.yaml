@@ -38,7 +38,7 @@
   setup: *steps
   script: |
     echo 'BACKUP METHOD: pg_rewind' >backup_label; as_pgctld pg_ctl start >"$ROOT/output"; sleep 1; postmaster
-    await test -e ../unrewindable; echo ready >>postmaster.pid; await test ! -e ../unrewindable; reports | uniq
+    await test -e ../unrewindable; echo ready >>postmaster.pid; await test ! -e ../unrewindable; reports | awk '!seen[$2]++'
   prints: >-
     multigres: recovery BEGAN 0 0 0 multigres: unrewindable the rewound data does not get the WAL that it needs to start
     multigres: ended BEGAN

@@ -4,7 +4,7 @@ use crate::common::play;
 use crate::common::postgres::Server;
 
 fn check(scene: &str, expected: &[&str]) {
-    let Some(server) = Server::new("17.10") else { return };
+    let server = Server::new("17.10");
     assert_eq!(play(&server, scene).lines().collect::<Vec<_>>(), expected);
 }
 

@@ -47,14 +47,26 @@ macro_rules! module {
 const STRIPPED: &str = "-s -w";
 
 /// Flags that set the version of Kubernetes. Otherwise, clients would read version 0.0 and refuse to work.
-const KUBERNETES_VERSION: &str = "-s -w \
-    -X k8s.io/component-base/version.gitVersion=v1.34.4 \
-    -X k8s.io/component-base/version.gitMajor=1 \
-    -X k8s.io/component-base/version.gitMinor=34 \
-    -X k8s.io/client-go/pkg/version.gitVersion=v1.34.4";
+macro_rules! kubernetes_version {
+    ($minor:literal, $patch:literal) => {
+        concat!(
+            "-s -w -X k8s.io/component-base/version.gitVersion=v1.",
+            $minor,
+            ".",
+            $patch,
+            " -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=",
+            $minor,
+            " -X k8s.io/client-go/pkg/version.gitVersion=v1.",
+            $minor,
+            ".",
+            $patch
+        )
+    };
+}
 
 static ETCD_MODULE: Module = module!("etcd", STRIPPED);
-static KUBERNETES_MODULE: Module = module!("k8s", KUBERNETES_VERSION);
+static KUBERNETES_MODULE: Module = module!("k8s", kubernetes_version!(34, 4));
+static NEWEST_KUBERNETES_MODULE: Module = module!("k8s-newest", kubernetes_version!(37, 3));
 static MULTIGRES_MODULE: Module = module!("multigres", STRIPPED);
 static VERSITYGW_MODULE: Module = module!("versitygw", STRIPPED);
 static EXPORTER_MODULE: Module = module!("exporter", STRIPPED);
@@ -78,6 +90,9 @@ static ADDONS_MODULE: Module = module!(
 const KUBERNETES_SERVER: &str = "kubernetes-server=1.34.3";
 const KUBERNETES_NODE: &str = "kubernetes-node=1.34.3";
 const KUBERNETES_CLIENT: &str = "kubernetes-client=1.34.3";
+
+/// The oldest Kubernetes that the operator supports. Only conda-forge has it.
+const OLDEST_KUBERNETES: &str = "1.30.3";
 
 /// A program that the testbed runs.
 #[derive(Debug)]
@@ -112,7 +127,7 @@ pub static KWOK_STAGES: Tool = Tool::new("kwok-stages", &ADDONS_MODULE, "multigr
 
 /// Installs charts.
 pub static HELM: Tool =
-    Tool::new("helm", &HELM_MODULE, "helm.sh/helm/v3/cmd/helm").packaged_in("kubernetes-helm=3.19.0");
+    Tool::new("helm", &HELM_MODULE, "helm.sh/helm/v4/cmd/helm").packaged_in("kubernetes-helm=4.2.0");
 
 /// Checks GitHub workflows.
 pub static ACTIONLINT: Tool =
@@ -210,6 +225,20 @@ impl Tool {
         if let Some(supplied) = supplied(self.name) {
             return Ok(supplied);
         }
+        let is_server = self.module.name == KUBERNETES_MODULE.name && self.name != KUBECTL.name;
+        match std::env::var("KUBERNETES").ok().filter(|_| is_server).as_deref() {
+            None | Some("") => self.pinned(),
+            Some("newest") => Self { module: &NEWEST_KUBERNETES_MODULE, packaged: None, ..*self }.pinned(),
+            Some("oldest") => {
+                let (package, _) = self.packaged.and_then(|it| it.split_once('=')).unwrap_or_default();
+                conda::program(&format!("{package}={OLDEST_KUBERNETES}"), self.name)
+                    .context("the oldest Kubernetes comes from conda-forge: install micromamba")
+            }
+            Some(other) => anyhow::bail!("KUBERNETES is {other:?}; use oldest or newest"),
+        }
+    }
+
+    fn pinned(&self) -> anyhow::Result<PathBuf> {
         let directory = cache::directory()?.join("bin").join(self.module.key());
         let path = directory.join(self.name);
         if path.is_file() {

@@ -29,20 +29,21 @@ pub fn program(package: &str, name: &str) -> Option<PathBuf> {
     }
 }
 
-/// Directory with `package`, which is `name=version`, and all that it needs. None if `micromamba` does not exist.
-pub fn environment(package: &str) -> anyhow::Result<Option<PathBuf>> {
+/// Directory with `package`, which is `name=version`, and all that it needs.
+pub fn environment(package: &str) -> anyhow::Result<PathBuf> {
     let root = cache::directory()?.join("conda");
     let directory = root.join(package.replace('=', "-"));
     let (environment, mark) = (directory.join("environment"), directory.join("complete"));
-    if !mark.is_file() && !has_micromamba() {
-        return Ok(None);
-    }
+    anyhow::ensure!(
+        mark.is_file() || has_micromamba(),
+        "{package} comes from conda-forge: install micromamba"
+    );
     // An environment contains its own path, so it cannot be renamed.
     cache::make(&mark, &format!("{package} (from conda-forge)"), |unfinished| {
         create(&root, &[package], &environment)?;
         Ok(fs::write(unfinished, "")?)
     })?;
-    Ok(Some(environment))
+    Ok(environment)
 }
 
 fn has_micromamba() -> bool {

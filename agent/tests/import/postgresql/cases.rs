@@ -117,19 +117,19 @@ fn import_each(ends: &mut Ends, method: &str, source: Option<&str>) {
 
 #[tokio::test]
 async fn each_source_has_its_outcome_with_a_dump() {
-    let Some(mut ends) = Ends::start("Dump").await else { return };
+    let mut ends = Ends::start("Dump").await;
     import_each(&mut ends, "Dump", None);
 }
 
 #[tokio::test]
 async fn each_source_has_its_outcome_with_a_subscription() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     import_each(&mut ends, "Logical", None);
 }
 
 #[tokio::test]
 async fn each_source_of_version_18_has_its_outcome() {
-    let Some(mut ends) = Ends::start_between("18.6", "18.6", "Dump").await else { return };
+    let mut ends = Ends::start_between("18.6", "18.6", "Dump").await;
     for method in METHODS {
         import_each(&mut ends, method, Some("18.6"));
     }
@@ -138,7 +138,7 @@ async fn each_source_of_version_18_has_its_outcome() {
 /// `SEED` and `CASES` choose other combinations.
 #[tokio::test]
 async fn random_features_end_as_an_equal_copy_or_as_an_early_refusal() {
-    let Some(mut ends) = Ends::start("Dump").await else { return };
+    let mut ends = Ends::start("Dump").await;
     let setting = |name: &str, default: u64| env::var(name).map_or(default, |value| value.parse().unwrap());
     let mut random = StdRng::seed_from_u64(setting("SEED", 1));
     for (round, method) in (0..setting("CASES", 6)).zip(METHODS.into_iter().cycle()) {

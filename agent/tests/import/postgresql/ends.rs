@@ -60,17 +60,14 @@ impl Drop for Job {
 }
 
 impl Ends {
-    /// PostgreSQL 15 with an application's database, and an empty 17. None on a machine without `micromamba`.
-    pub async fn start(method: &str) -> Option<Self> {
+    /// PostgreSQL 15 with an application's database, and an empty 17.
+    pub async fn start(method: &str) -> Self {
         Self::start_between("15.18", "17.10", method).await
     }
 
     /// The same with other versions.
-    pub async fn start_between(source: &'static str, target: &'static str, method: &str) -> Option<Self> {
-        let Some((source, target)) = Server::new(source).zip(Server::new(target)) else {
-            testbed::report("import: not run against PostgreSQL, which is installed with micromamba");
-            return None;
-        };
+    pub async fn start_between(source: &'static str, target: &'static str, method: &str) -> Self {
+        let (source, target) = (Server::new(source), Server::new(target));
         let start = async |server: &Server, settings: &str| {
             fs::write(server.file("pg_hba.conf"), ACCESS).unwrap();
             let extensions = if server.version.starts_with("18.") { EXTENSIONS } else { "" };
@@ -121,7 +118,7 @@ impl Ends {
         {
             ends.set_key(key, value);
         }
-        Some(ends)
+        ends
     }
 
     /// Empties both databases for another import, whose user is a superuser.

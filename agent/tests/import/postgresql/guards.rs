@@ -48,7 +48,7 @@ fn fails(ends: &Ends, task: Task, (step, fault): (&str, Fault)) {
 
 #[tokio::test]
 async fn a_dump_is_not_accepted_if_a_program_fails() {
-    let Some(ends) = Ends::start("Dump").await else { return };
+    let ends = Ends::start("Dump").await;
     for fault in [
         ("dump the schema", Exit("pg_dump", 1)),
         ("restore the schema", Exit("pg_restore", 1)),
@@ -64,7 +64,7 @@ async fn a_dump_is_not_accepted_if_a_program_fails() {
 
 #[tokio::test]
 async fn a_dump_whose_source_changes_counts_only_if_that_is_accepted() {
-    let Some(mut ends) = Ends::start("Dump").await else { return };
+    let mut ends = Ends::start("Dump").await;
     // The change comes after the snapshot, before each restore of rows.
     let change = ends.file("change.sql");
     let psql =
@@ -89,7 +89,7 @@ async fn a_dump_whose_source_changes_counts_only_if_that_is_accepted() {
 
 #[tokio::test]
 async fn a_statement_that_is_not_restored_shows_no_password() {
-    let Some(mut ends) = Ends::start("Dump").await else { return };
+    let mut ends = Ends::start("Dump").await;
     ends.reset("Dump");
     ends.at_source(
         "create schema far; create type far.login as (id int); create function feed(far.login) returns text language sql
@@ -104,7 +104,7 @@ async fn a_statement_that_is_not_restored_shows_no_password() {
 
 #[tokio::test]
 async fn the_source_stays_in_service_if_a_program_fails() {
-    let Some(ends) = Ends::start("Logical").await else { return };
+    let ends = Ends::start("Logical").await;
     ends.at_source("set role mover; create table keyless as select 1 as v");
     for fault in [
         ("check the source", Script("check", ERROR)),
@@ -130,7 +130,7 @@ async fn the_source_stays_in_service_if_a_program_fails() {
 
 #[tokio::test]
 async fn checksums_notice_a_value_of_each_kind_and_counts_do_not() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     let kinds = [
         ("int4", "1", "2"),
         ("int8", "0", "4294967297"),
@@ -159,7 +159,7 @@ async fn checksums_notice_a_value_of_each_kind_and_counts_do_not() {
 
 #[tokio::test]
 async fn a_stalled_import_tells_its_cause_and_drops_its_slot_when_it_is_deleted() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     follow(&ends);
     ends.at_target("insert into events values (0)");
     ends.at_source("insert into events values (0)");
@@ -179,7 +179,7 @@ async fn a_stalled_import_tells_its_cause_and_drops_its_slot_when_it_is_deleted(
 
 #[tokio::test]
 async fn an_import_that_began_without_a_rehearsal_finishes() {
-    let Some(ends) = Ends::start("Logical").await else { return };
+    let ends = Ends::start("Logical").await;
     follow(&ends);
     ends.target_script(&fs::read_to_string(format!("{SQL}/resume.sql")).unwrap());
     ends.target_script(
@@ -195,7 +195,7 @@ async fn an_import_that_began_without_a_rehearsal_finishes() {
 
 #[tokio::test]
 async fn an_upgrade_without_roles_leaves_everything_to_the_superuser() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     ends.reset("Logical");
     (ends.settings.source_hosts, ends.settings.roles) = (vec![ends.source.host().to_owned()], Vec::new());
     ends.source_script(
@@ -212,7 +212,7 @@ async fn an_upgrade_without_roles_leaves_everything_to_the_superuser() {
 #[tokio::test]
 #[ignore = "a benchmark: docs/import.md has its command"]
 async fn the_proof_is_timed_against_the_copy() {
-    let Some(mut ends) = Ends::start("Dump").await else { return };
+    let mut ends = Ends::start("Dump").await;
     ends.reset("Dump");
     ends.settings.volume_bytes = i64::MAX;
     ends.source_script(include_str!("../bench.sql"));

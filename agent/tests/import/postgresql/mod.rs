@@ -41,7 +41,7 @@ fn order(ends: &Ends) -> Result<String, String> {
 
 #[tokio::test]
 async fn a_dump_is_restored_for_the_declared_roles() {
-    let Some(ends) = Ends::start("Dump").await else { return };
+    let ends = Ends::start("Dump").await;
     ends.at_source("set role mover; select lo_from_bytea(77, 'large')");
     ends.run(Task::Copy).unwrap();
     let record = ends.record().unwrap();
@@ -65,7 +65,7 @@ async fn a_dump_is_restored_for_the_declared_roles() {
 
 #[tokio::test]
 async fn the_check_reports_all_problems_before_anything_is_copied() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     ends.set_key("password", "wrong");
     let (code, words) = ends.run(Task::Copy).unwrap_err();
     assert!(
@@ -107,7 +107,7 @@ async fn the_check_reports_all_problems_before_anything_is_copied() {
 
 #[tokio::test]
 async fn a_cutover_under_writes_loses_none() {
-    let Some(ends) = Ends::start("Logical").await else { return };
+    let ends = Ends::start("Logical").await;
     let has_ended = AtomicBool::new(false);
     let acknowledged: Vec<String> = thread::scope(|scope| {
         let write = || {
@@ -156,7 +156,7 @@ async fn a_cutover_under_writes_loses_none() {
 
 #[tokio::test]
 async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
-    let Some(ends) = Ends::start_between("12.3", "17.10", "Logical").await else { return };
+    let ends = Ends::start_between("12.3", "17.10", "Logical").await;
     let copy = [
         "check the source",
         "prepare the database",
@@ -185,7 +185,7 @@ async fn the_oldest_source_is_imported_by_a_job_that_dies_in_every_step() {
 
 #[tokio::test]
 async fn after_a_failover_the_cutover_finds_a_skipped_update() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     ends.settings.checksums = false;
     let first_copy = ends.spawn_until(Task::Copy, "follow the source");
     ends.until("the subscription runs", || ends.record().unwrap().lag_bytes.is_some());
@@ -211,7 +211,7 @@ async fn after_a_failover_the_cutover_finds_a_skipped_update() {
 
 #[tokio::test]
 async fn a_source_must_have_a_certificate_of_its_ca() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     let now = SystemTime::now();
     let [own, other] = [(); 2].map(|()| Authority::generate(now, Duration::from_hours(24)).unwrap());
     let server = own.issue(&["127.41.0.1".try_into().unwrap()], now, multigres_certs::LEAF_LIFETIME).unwrap();
@@ -233,7 +233,7 @@ async fn a_source_must_have_a_certificate_of_its_ca() {
 
 #[tokio::test]
 async fn text_is_converted_to_the_encoding_of_the_copy() {
-    let Some(mut ends) = Ends::start("Logical").await else { return };
+    let mut ends = Ends::start("Logical").await;
     let recreate =
         ["-c", "drop database users_db", "-c", "create database users_db encoding LATIN1 template template0"];
     psql(&ends.target, "postgres", "postgres", &recreate).unwrap();
@@ -247,7 +247,7 @@ async fn text_is_converted_to_the_encoding_of_the_copy() {
 
 #[tokio::test]
 async fn a_copy_that_differs_does_not_take_over_and_can_be_given_up() {
-    let Some(ends) = Ends::start("Logical").await else { return };
+    let ends = Ends::start("Logical").await;
     follow(&ends);
     ends.at_target("delete from events where id = 7");
     let (code, words) = ends.run(Task::Cutover).unwrap_err();

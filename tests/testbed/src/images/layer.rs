@@ -64,6 +64,25 @@ pub const POSTGRES_18: Debian = Debian {
     ..POSTGRES_15
 };
 
+/// PostgreSQL 19, which only the experimental Debian has, and a pgBackRest that knows it. The packages of 18 bring its libraries.
+pub const POSTGRES_19: Debian = Debian {
+    packages: "postgresql-18,pgbackrest,locales",
+    setup: concat!(
+        "set -e
+        groupdel lpadmin
+        sed 's/ sid / experimental /' /etc/apt/sources.list >/etc/apt/sources.list.d/experimental.list
+        # Like debootstrap, accept the signed lists of a mirror that is a snapshot.
+        apt-get update --quiet --option=Acquire::Check-Valid-Until=false
+        cd /tmp
+        apt-get download --quiet postgresql-19/experimental postgresql-client-19/experimental libpq5/experimental
+        for package in *.deb; do dpkg-deb --extract \"$package\" /; done
+        rm -r /usr/lib/postgresql/18 /usr/share/postgresql/18
+        ",
+        include_str!("official.sh")
+    ),
+    ..POSTGRES_18
+};
+
 /// PgBouncer of Debian 13. That of Debian 12 is too old for prepared statements.
 pub const PGBOUNCER: Debian = Debian {
     packages: "pgbouncer",

@@ -188,6 +188,16 @@ impl Image {
         Self::postgres(&layer::POSTGRES_18, "18", tag)
     }
 
+    /// `localhost/multigres/pgctld:v0.1.0-pg19` with PostgreSQL 19, pgctld and multipooler. Both need a pgBackRest that knows 19.
+    pub fn pgctld_19() -> Self {
+        Self::new("pgctld", ["v0.1.0-pg19"])
+            .on_debian(&layer::POSTGRES_19, "postgres")
+            .like_official("19")
+            .with(Source::Tool(&PGCTLD), "usr/local/bin/pgctld")
+            .with(Source::Tool(&MULTIPOOLER), "multigres/bin/multipooler")
+            .with(Source::Tool(&MULTIPOOLER), "usr/local/bin/multipooler")
+    }
+
     /// PostgreSQL 15, laid out like the images of CloudNativePG: with user 26, only `PATH`, and no stop signal. The id 999
     /// has neither a name nor the directories of `postgres`.
     pub fn cloudnative_15(tag: &str) -> Self {
