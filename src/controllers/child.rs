@@ -96,6 +96,11 @@ pub trait Child:
         self
     }
 
+    /// The time for which its next pass waits for a new spec that is due, and that such a pass would hold up.
+    fn awaits_spec(&self, _cx: &ContextWith<Self::Memory>) -> Option<Duration> {
+        None
+    }
+
     /// The objects that the child asks for.
     fn manifests(&self, _cx: &Context, env: &Environment) -> Vec<Manifest> {
         self.build(env)

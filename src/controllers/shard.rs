@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::labels::Labels;
-use multigres_crds::v1alpha1::{MultiShard, MultiShardStatus, TopologyReference};
+use multigres_crds::v1alpha1::{ImportStep, MultiShard, MultiShardStatus, TopologyReference};
 use multigres_planner::shard::{Action, Activity, decide};
 
 use self::clients::routes;
@@ -45,6 +45,10 @@ impl Child for MultiShard {
 
     fn instances(&self, cx: &child::Context) -> Vec<(ObjectKey, Observed)> {
         cx.objects.labeled(self.namespace_str(), "Pod", &Labels::of_shard(&self.spec.names()).selector())
+    }
+
+    fn awaits_spec(&self, cx: &Context) -> Option<Duration> {
+        versions::awaits_clients(self, cx)
     }
 
     fn rests(&self) -> bool {
@@ -84,8 +88,10 @@ impl Child for MultiShard {
         if has_repaired || (is_planned && act::attempt(self, cx, pass, &mut seen, &decision).await) {
             decision.activity = Activity::Steps;
         }
+        let is_imported = import.as_ref().is_some_and(|it| it.step == ImportStep::Done);
         let done = upkeep::of_database(self, cx, pass, &seen, &decision, (restore, import)).await;
         let readings = readings::follow(self, cx, &mut seen, &mut decision, &done).await;
+        versions::note_cutover(self, cx, is_imported);
         status::report(self, seen, decision, done, readings)
     }
 

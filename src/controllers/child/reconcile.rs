@@ -32,6 +32,9 @@ impl<K: Child> Controlled for K {
     type Context = ContextWith<K::Memory>;
 
     async fn reconcile(self: Arc<Self>, cx: Self::Context) -> Result<Option<Duration>, Error> {
+        if let Some(left) = self.awaits_spec(&cx) {
+            return Ok(Some(left));
+        }
         reconcile(self.completed(&cx).as_ref(), &cx).await
     }
 }

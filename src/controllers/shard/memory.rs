@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use multigres_crds::kind::StoredObject;
 use multigres_crds::v1alpha1::MultiShard;
+use multigres_planner::Moment;
 use multigres_planner::shard::ShardMemory;
 use tokio_util::task::TaskTracker;
 
@@ -32,6 +33,8 @@ pub struct Memory {
 #[derive(Default)]
 pub(super) struct Remembered {
     pub planner: ShardMemory,
+    /// The moment from which the copy of an upgrade could take the clients.
+    pub cut_over: Option<Moment>,
     pub clients: clients::Memory,
     pub inspection: inspection::Memory,
     pub instances: instances::Memory,

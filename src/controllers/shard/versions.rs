@@ -1,6 +1,7 @@
 //! A shard's part in an exchange of data versions. `cluster/versions.rs` decides which one serves.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use kube::runtime::reflector::ObjectRef;
@@ -12,6 +13,7 @@ use postgres_protocol::escape::{escape_identifier, escape_literal};
 
 use super::{Context, backups, import};
 use crate::build::Manifest;
+use crate::controllers::child::closed::is_closed;
 use crate::controllers::child::secrets::of_database;
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Holds;
@@ -22,6 +24,9 @@ use crate::status::Trouble;
 const END_SESSIONS: &str = "select pg_catalog.pg_terminate_backend(pid) from pg_catalog.pg_stat_activity \
     where datname operator(pg_catalog.=) pg_catalog.current_database() and backend_type operator(pg_catalog.=) 'client backend' \
     and usename operator(pg_catalog.<>) all (array[current_user, 'multigres_pooler'])";
+
+/// Time in which the controller of the cluster gives the clients to a copy that has taken over.
+const PUBLICATION: Duration = Duration::from_secs(3);
 
 /// What a shard remembers of exchanges, in its status.
 pub struct Traces {
@@ -36,6 +41,20 @@ pub fn others(shard: &MultiShard, cx: &Context) -> Vec<Arc<MultiShard>> {
     let mut others = of_database(shard, cx);
     others.retain(|other| other.spec.version() != shard.spec.version());
     others
+}
+
+/// Notes the end of the first pass after which the copy of an upgrade can serve.
+pub fn note_cutover(shard: &MultiShard, cx: &Context, is_imported: bool) {
+    if is_imported && shard.spec.standing == Some(Standing::Next) && !is_closed(shard, cx) {
+        cx.memory.with(shard, |known| known.cut_over = known.cut_over.or(Some(cx.clock.moment())));
+    }
+}
+
+/// The rest of the time in which such a copy is about to get the clients. They cannot write meanwhile.
+pub fn awaits_clients(shard: &MultiShard, cx: &Context) -> Option<Duration> {
+    shard.spec.standing.filter(|standing| *standing == Standing::Next)?;
+    let since = cx.memory.with(shard, |known| known.cut_over)?;
+    PUBLICATION.checked_sub(cx.clock.moment().since(since)).filter(|left| !left.is_zero())
 }
 
 /// Frees the Services and the shard map from a version that no longer serves. They keep their addresses.

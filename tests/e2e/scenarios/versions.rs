@@ -305,6 +305,7 @@ pub async fn gateways_follow_a_restore_and_a_hibernation(bench: &mut Bench) -> a
     let tool = Plugin::new("multigres", Path::new(OPERATOR), bench.node.kubeconfig())?;
     let said = plugin::run(&cluster, &tool, &["restore", "demo", "--time", &moment, "--yes"]).await?;
     ensure!(said.contains("dataVersion: 2") && said.contains("its data is replaced"), "{said}");
+    cluster.manifest.text += &restored(2, moment.parse()?);
     exchange(bench, &cluster, 2, false).await?;
     write(&cluster, "b").await?;
     plugin::run(&cluster, &tool, &["status", "demo"]).await?;

@@ -136,7 +136,12 @@ pub fn of_upgrade(status: ImportStatus) -> ImportStatus {
         (", or use importFrom.exclude", ""),
     ];
     let message = changes.iter().fold(status.message, |message, (from, to)| message.replace(from, to));
-    ImportStatus { message, ..status }
+    // The operator lifts the fence of a version that serves again.
+    let manual = [". To lift this fence", " and run there"].iter().find_map(|advice| message.find(advice));
+    ImportStatus {
+        message: manual.map_or_else(|| message.clone(), |at| format!("{}.", &message[..at])),
+        ..status
+    }
 }
 
 fn running(task: Task, stage: Option<Stage>, is_backed_up: bool) -> (ImportStep, String) {
