@@ -5,6 +5,7 @@ mod additions;
 mod changes;
 mod clients;
 mod contents;
+mod names;
 mod parts;
 mod release;
 mod roots;
@@ -28,6 +29,7 @@ use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fiel
 use multigres_webhooks::rules::text::count;
 
 use self::changes::Changes;
+use self::names::Names;
 use self::parts::{Built, Part, Parts, ShardName, managed_by, parts};
 pub(crate) use self::running::adopt;
 pub use self::slots::lost_slots;
@@ -47,16 +49,24 @@ const SETTINGS: [(&str, &str); 9] = [
     ("--cell=", "readOnly pools"),
 ];
 /// Blocks of a pod template, each with the field from which it comes.
-const BLOCKS: [(&str, &str); 6] = [
+const BLOCKS: [(&str, &str); 16] = [
     ("labels", "labels"),
     ("annotations", "annotations"),
     ("resources", "resources"),
     ("affinity", "placement"),
     ("nodeSelector", "placement"),
     ("tolerations", "placement"),
+    ("topologySpreadConstraints", "placement"),
+    ("priorityClassName", "placement"),
+    ("serviceAccountName", "serviceAccountName"),
+    ("automountServiceAccountToken", "serviceAccountName"),
+    ("imagePullSecrets", "imagePullSecrets"),
+    ("terminationGracePeriodSeconds", "drainSeconds"),
+    ("lifecycle", "drainSeconds"),
+    ("securityContext", "assignedUserIds"),
+    ("secret", "another Secret"),
+    ("secretKeyRef", "another Secret"),
 ];
-/// Names of fields that say nothing without the field above them.
-const INNER_FIELDS: [&str; 3] = ["name", "key", "items"];
 
 /// The fate of volumes, with the policy that decides it.
 const KEPT: &str = "kept (Retain)";
@@ -194,6 +204,7 @@ impl ImpactCalculator {
         let exchanges = versions::exchanged(&mut before, &mut after, old, new);
         let (parameters, reloads) = settings::changed(&before, &after, [old, new]);
         let reasons = Reasons { parameters, outages: outages(&before, &after) };
+        let names = Names([new, old]);
         let mut consequences = release::released(&before, new);
         consequences.extend(reloads);
         consequences.extend(exchanges);
@@ -202,15 +213,15 @@ impl ImpactCalculator {
         consequences.extend(roots::gets_tls(&before, &after));
         consequences.extend(clients::restricted(&before, &after));
         consequences.extend(contents::changed(&before, &after));
-        consequences.extend(additions::limits(&before, &after));
+        consequences.extend(additions::limits(&before, &after, names));
         let [before, after] = [before, after].map(|children| parts(children, &self.environment));
-        consequences.extend(additions::added(&before, &after, old));
+        consequences.extend(additions::added(&before, &after, old, names));
         let before = managed_by(new, before);
-        let mut lines = removals(&before, &after, new);
-        consequences.extend(restarts(&before, &after, &reasons));
+        let mut lines = removals(&before, &after, new, names);
+        consequences.extend(restarts(&before, &after, &reasons, names));
         for (part, before, after) in kept(&before, &after) {
-            lines.extend(scaling(part, before, after, resolve::retention(&new.spec)));
-            consequences.extend(growth(part, before, after));
+            lines.extend(scaling(part, before, after, resolve::retention(&new.spec), names));
+            consequences.extend(growth(part, before, after, names));
         }
         consequences.into_iter().map(Line::from).chain(lines).collect()
     }
@@ -249,7 +260,7 @@ fn kept<'p>(before: &'p Parts, after: &'p Parts) -> impl Iterator<Item = (&'p Pa
 }
 
 /// Lists removed parts. If a larger part is removed, the parts within it are not listed.
-fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Line> {
+fn removals(before: &Parts, after: &Parts, new: &MultigresCluster, names: Names<'_>) -> Vec<Line> {
     let policy = resolve::retention(&new.spec).deleted();
     let templates = new.spec.databases.iter().flat_map(|databases| &databases.templates);
     let groups = |DatabaseTemplate { spec, .. }: &DatabaseTemplate| -> Vec<String> {
@@ -257,18 +268,18 @@ fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Line> 
     };
     let databases: HashMap<&String, Vec<String>> =
         templates.map(|database| (&database.name, groups(database))).collect();
-    let mut removed: BTreeMap<String, [i64; 3]> = BTreeMap::new();
+    let mut removed: BTreeMap<(String, Option<String>), [i64; 3]> = BTreeMap::new();
     for (part, built) in before.iter().filter(|(part, _)| !after.contains_key(part)) {
         let what = match part.owner() {
             Some(ShardName { database, .. }) if !databases.contains_key(database) => {
-                format!("database {database:?}")
+                (format!("database {database:?}"), None)
             }
             Some(ShardName { database, table_group, .. }) if !databases[database].contains(table_group) => {
-                format!("table group {table_group:?} of {database:?}")
+                (format!("table group {table_group:?} of {database:?}"), None)
             }
             // The backups move to a bucket, and the operator keeps their former volume.
             _ if matches!(part, Part::Backups(_)) => continue,
-            _ => part.to_string(),
+            _ => (part.to_string(), Some(names.of(part))),
         };
         let [pods, lost, retained] = removed.entry(what).or_default();
         *pods += built.pods();
@@ -277,7 +288,7 @@ fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Line> 
             Retention::Retain => *retained += built.volumes(),
         }
     }
-    let line = |(what, [pods, lost, retained]): (String, [i64; 3])| {
+    let line = |((what, name), [pods, lost, retained]): ((String, Option<String>), [i64; 3])| {
         let parts: Vec<String> =
             [(pods, "pod", "deleted"), (lost, "volume", DELETED), (retained, "volume", KEPT)]
                 .into_iter()
@@ -285,7 +296,7 @@ fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Line> 
                 .map(|(number, thing, fate)| format!("{} {fate}", count(number, thing)))
                 .collect();
         let kind = if lost > 0 { Disruption::VolumesDeleted } else { Disruption::Removed };
-        let text = format!("{what} removed: {}", parts.join(", "));
+        let text = format!("{} removed: {}", name.as_ref().unwrap_or(&what), parts.join(", "));
         let volumes = Volumes { part: what, counts: [lost + retained, 0], are_deleted: lost > 0 };
         (!parts.is_empty()).then_some(Line { kind, text, volumes: (lost + retained > 0).then_some(volumes) })
     };
@@ -294,7 +305,7 @@ fn removals(before: &Parts, after: &Parts, new: &MultigresCluster) -> Vec<Line> 
 
 /// Lists the pods that are replaced because their template changes. The pods of a shard are one entry, because they
 /// are replaced one at a time, or all at once if the shard becomes a unit.
-fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence> {
+fn restarts(before: &Parts, after: &Parts, reasons: &Reasons, names: Names<'_>) -> Vec<Consequence> {
     let (mut shards, mut lines): (BTreeMap<&ShardName, (i64, String)>, _) = (BTreeMap::new(), Vec::new());
     let mut moves: BTreeMap<&ShardName, i64> = BTreeMap::new();
     // Equal shards share their manifests, so each pair is compared once.
@@ -316,7 +327,7 @@ fn restarts(before: &Parts, after: &Parts, reasons: &Reasons) -> Vec<Consequence
             }
         } else {
             let pods = restart(pods, if after.is_deployment() { "" } else { " one at a time" });
-            lines.push((Disruption::Restarted, format!("{part}: {pods} ({why})")));
+            lines.push((Disruption::Restarted, format!("{}: {pods} ({why})", names.of(part))));
         }
     }
     lines.extend(shards.into_iter().map(|(shard, (pods, why))| {
@@ -361,8 +372,8 @@ fn reason(old: &Manifest, new: &Manifest, shard: Option<&ShardName>, reasons: &R
     if let Some(parameters) = shard.and_then(|shard| reasons.parameters.get(shard)) {
         return parameters.clone();
     }
-    let setting = changed_setting(old, new).map(str::to_owned);
-    setting.or_else(|| first_changed_field(old, new)).unwrap_or_else(|| "template".to_owned())
+    let setting = changed_setting(old, new);
+    setting.or_else(|| changed_block(old, new)).unwrap_or("changed settings").to_owned()
 }
 
 /// The setting of the first argument that differs between two pod templates, if it is known.
@@ -374,19 +385,15 @@ fn changed_setting(old: &Manifest, new: &Manifest) -> Option<&'static str> {
     SETTINGS.into_iter().find(|(argument, _)| has_changed(argument)).map(|(_, setting)| setting)
 }
 
-/// Name of the first field that differs between two pod templates.
-fn first_changed_field(old: &Manifest, new: &Manifest) -> Option<String> {
+/// The field of the first block that differs between two pod templates, if it is known.
+fn changed_block(old: &Manifest, new: &Manifest) -> Option<&'static str> {
     let changes = changed_fields(old.pod_template()?, new.pod_template()?);
-    let mut fields = changes.first()?.iter().filter_map(|step| match step {
-        FieldStep::Field(name) => Some(*name),
-        FieldStep::Item(_) => None,
-    });
-    let written = |name: &str| BLOCKS.into_iter().find(|(block, _)| *block == name).map(|(_, field)| field);
-    fields
-        .clone()
-        .find_map(written)
-        .or_else(|| fields.rfind(|name| !INNER_FIELDS.contains(name)))
-        .map(str::to_owned)
+    changes.iter().flatten().find_map(|step| {
+        BLOCKS
+            .into_iter()
+            .find(|(block, _)| matches!(step, FieldStep::Field(name) if name == block))
+            .map(|(_, field)| field)
+    })
 }
 
 /// The first container's image that differs, as `old → new`. Shows only the tags if the rest is equal.
@@ -404,13 +411,19 @@ fn images(old: &Manifest, new: &Manifest) -> Option<String> {
     }
 }
 
-fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolicy) -> Option<Line> {
+fn scaling(
+    part: &Part,
+    before: &Built,
+    after: &Built,
+    retention: RetentionPolicy,
+    names: Names<'_>,
+) -> Option<Line> {
     let (old, new) = (before.pods(), after.pods());
     if old == new {
         return None;
     }
     let unit = if part.shard().is_some() { "instances" } else { "pods" };
-    let line = format!("{part}: {old} → {new} {unit}");
+    let line = format!("{}: {old} → {new} {unit}", names.of(part));
     Some(if new > old {
         (Disruption::ScaledUp, line).into()
     } else if before.volumes() == 0 {
@@ -429,10 +442,11 @@ fn scaling(part: &Part, before: &Built, after: &Built, retention: RetentionPolic
     })
 }
 
-fn growth(part: &Part, before: &Built, after: &Built) -> Option<Consequence> {
+fn growth(part: &Part, before: &Built, after: &Built, names: Names<'_>) -> Option<Consequence> {
     let (old, new) = (before.storage()?, after.storage()?);
     let size = |text: &str| Quantity::from(text).value();
     let volumes = if matches!(part, Part::Backups(_)) { "volume grows" } else { "volumes grow" };
-    (old != new && size(old) < size(new))
-        .then(|| (Disruption::Grown, format!("{part}: {volumes} {old} → {new} online, no restart")))
+    (old != new && size(old) < size(new)).then(|| {
+        (Disruption::Grown, format!("{}: {volumes} {old} → {new} online, no restart", names.of(part)))
+    })
 }

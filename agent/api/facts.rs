@@ -96,6 +96,9 @@ pub struct Trial {
     pub is_new: bool,
     /// While the backups move: the endpoint, the region and the path of their new place, separated by spaces.
     pub moves_to: Option<String>,
+    /// True if only the host or the region differs from the former place, so that both may be one store.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_same: bool,
 }
 
 /// The wish of a cluster to write to a prefix in a bucket.

@@ -1,16 +1,12 @@
 //! Compact texts, lists and maps for the API. They exist only for speed.
 //!
 //! A large cluster has thousands of names, amounts and access modes. Here they are stored inline or in short lists:
-//! the amounts of a container take one allocation instead of five, and each pool takes five fewer. `parse_short`
-//! reads nearly every quantity without the cost of the general parser.
+//! the amounts of a container take one allocation instead of five, and each pool takes five fewer.
 //! `CommonPrefix` saves an allocation for each name.
 //!
 //! To remove a type, let it contain a `String`, a `BTreeMap` or a `Vec`, and drop `compact_str`, `litemap` or
-//! `smallvec`. Nothing else changes, because these crates occur only in private fields. To remove `parse_short`,
-//! delete it and its call in `quantity.rs`, where property tests ensure that it agrees with the general parser. To
+//! `smallvec`. Nothing else changes, because these crates occur only in private fields. To
 //! remove `CommonPrefix`, which `names.rs` uses, let its method return a new `String`.
-//!
-//! Other code that exists only for speed is in `webhooks/src/fast`.
 
 use std::fmt::{self, Display, Write};
 use std::ops::Deref;
@@ -150,22 +146,4 @@ impl CommonPrefix {
         let _ = write!(self.text, "{end}");
         &self.text
     }
-}
-
-/// The value of a quantity that consists of a few digits and a common suffix, in billionths. None for others.
-#[inline]
-pub(crate) fn parse_short(text: &str) -> Option<i128> {
-    let (digits, factor): (_, u64) = match text.as_bytes() {
-        [digits @ .., b'm'] => (digits, 1_000_000),
-        [digits @ .., b'K', b'i'] => (digits, 1_000_000_000 << 10),
-        [digits @ .., b'M', b'i'] => (digits, 1_000_000_000 << 20),
-        [digits @ .., b'G', b'i'] => (digits, 1_000_000_000 << 30),
-        digits => (digits, 1_000_000_000),
-    };
-    if !(1..=9).contains(&digits.len()) {
-        return None;
-    }
-    let append = |units: u64, c: &u8| c.is_ascii_digit().then(|| units * 10 + u64::from(c - b'0'));
-    let units = digits.iter().try_fold(0, append)?;
-    Some(i128::from(units) * i128::from(factor))
 }

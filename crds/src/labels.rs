@@ -126,6 +126,12 @@ impl Component {
     pub fn as_str(self) -> &'static str {
         self.into()
     }
+
+    /// True for a value that the label of some pod has.
+    pub fn is_known(value: &str) -> bool {
+        value == REPOSITORY_COMPONENT
+            || <Self as strum::IntoEnumIterator>::iter().any(|it| it.as_str() == value)
+    }
 }
 
 /// The labels of an object, and those of its pods and its selector.

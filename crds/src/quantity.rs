@@ -9,7 +9,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{Deserializer, Error, Visitor};
 use serde::{Deserialize, Serialize};
 
-use crate::fast::{ShortString, parse_short};
+use crate::fast::ShortString;
 
 /// A quantity as it was written.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -90,12 +90,7 @@ impl JsonSchema for Quantity {
 }
 
 /// Parses `<signedNumber><suffix>`. Like Kubernetes, rounds up to billionths, and limits large values to `i64`.
-#[inline]
 pub fn parse(text: &str) -> Option<Nanos> {
-    parse_short(text).map(Nanos).or_else(|| parse_any(text))
-}
-
-fn parse_any(text: &str) -> Option<Nanos> {
     let (negative, unsigned) = match text.as_bytes().first()? {
         b'-' => (true, &text[1..]),
         b'+' => (false, &text[1..]),

@@ -12,6 +12,7 @@ mod connections;
 pub mod default_values;
 mod gateway;
 mod images;
+mod libraries;
 mod objects;
 mod observability;
 mod parameters;
@@ -20,6 +21,7 @@ mod pools;
 mod shards;
 mod topology;
 mod units;
+mod written_settings;
 
 pub use backup_sizes::{gibibytes, kept_full_backups, suitable_size};
 pub use backups::{
@@ -39,10 +41,11 @@ pub use images::{
     default_pgctld_image, image_name, image_repository, image_tag, is_official_postgres, pgctld_image,
     pooler_image, postgres_image,
 };
+pub use libraries::{PRELOADED, implied_libraries, libraries_of_cloudnativepg};
 pub use objects::{ObjectOrigin, each_child, each_object};
 pub use parameters::{
-    LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, listed_name, log_sizes, parameters, sizing,
-    written_parameter,
+    LIMITS, Limit, MAX_CONNECTIONS, MAX_LOCKS, MAX_WAL_SENDERS, buffers_within, huge_pages_of, listed_name,
+    log_sizes, parameters,
 };
 pub use placement::{placement, pool_placement};
 pub use pools::{
@@ -54,3 +57,4 @@ pub use topology::{
     unmanaged_peer,
 };
 pub use units::{UnitSource, default_database, has_default_shard, is_unit, unit_count, units};
+pub use written_settings::{parameter_names, sizing, written_parameter};

@@ -5,6 +5,7 @@ mod github;
 mod human;
 mod judgment;
 mod metadata;
+mod removal;
 mod rules;
 mod sarif;
 
@@ -122,7 +123,7 @@ impl CheckedInput {
             review.judgments.extend(judgment.or_else(|| judgment::skipped(document)));
         }
         if unusable.is_empty() {
-            review.judgments.extend(judgment::deleted(documents, &old.documents));
+            review.judgments.extend(removal::removed(documents, &old.documents));
         }
         review.judgments.extend(unusable.iter().map(Judgment::unusable));
         review.before = old.unusable.iter().map(Judgment::unusable_before).collect();

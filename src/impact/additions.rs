@@ -7,12 +7,13 @@ use multigres_crds::resolve::Children;
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_webhooks::rules::text::count;
 
+use super::names::Names;
 use super::parts::{Part, Parts, ShardName};
 use super::{Consequence, Disruption};
 
 /// The new parts that have pods or volumes. Those of a new database are one entry. The parts of a section that was not managed
 /// may exist already.
-pub fn added(before: &Parts, after: &Parts, old: &MultigresCluster) -> Vec<Consequence> {
+pub fn added(before: &Parts, after: &Parts, old: &MultigresCluster, names: Names<'_>) -> Vec<Consequence> {
     let mut added: BTreeMap<String, [i64; 2]> = BTreeMap::new();
     for (part, built) in
         after.iter().filter(|(part, built)| built.is_managed_by(old) && !before.contains_key(part))
@@ -21,7 +22,7 @@ pub fn added(before: &Parts, after: &Parts, old: &MultigresCluster) -> Vec<Conse
             Some(ShardName { database, .. }) if old.spec.database(database).is_none() => {
                 format!("database {database:?}")
             }
-            _ => part.to_string(),
+            _ => names.of(part),
         };
         let [pods, volumes] = added.entry(what).or_default();
         *pods += built.pods();
@@ -36,7 +37,7 @@ pub fn added(before: &Parts, after: &Parts, old: &MultigresCluster) -> Vec<Conse
 }
 
 /// Lists the volumes whose limit of growth changes.
-pub fn limits(before: &Children, after: &Children) -> Vec<Consequence> {
+pub fn limits(before: &Children, after: &Children, names: Names<'_>) -> Vec<Consequence> {
     let limits = |children: &Children| {
         let mut limits = BTreeMap::new();
         for shard in children.shards.iter().map(|shard| &shard.spec) {
@@ -57,8 +58,10 @@ pub fn limits(before: &Children, after: &Children) -> Vec<Consequence> {
     let changed =
         limits(after).into_iter().filter(|(part, limit)| old.get(part).is_some_and(|old| old != limit));
     let line = |(part, limit): (Part, Option<Quantity>)| match limit {
-        Some(Quantity(limit)) => format!("{part}: a volume that fills grows by itself, up to {limit}"),
-        None => format!("{part}: a volume that fills no longer grows by itself"),
+        Some(Quantity(limit)) => {
+            format!("{}: a volume that fills grows by itself, up to {limit}", names.of(&part))
+        }
+        None => format!("{}: a volume that fills no longer grows by itself", names.of(&part)),
     };
     changed.map(|changed| (Disruption::Grown, line(changed))).collect()
 }

@@ -49,7 +49,9 @@ impl ShardName {
 impl fmt::Display for ShardName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { database, table_group, range } = self;
-        if table_group == defaults::TABLE_GROUP {
+        if self.is_default() {
+            f.write_str(database)
+        } else if table_group == defaults::TABLE_GROUP {
             write!(f, "{database}/{range}")
         } else {
             write!(f, "{database}/{table_group}/{range}")

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use multigres_crds::kind::ChildKind;
 use multigres_crds::migration;
 use multigres_crds::resolve::{Children, written_parameter};
-use multigres_crds::v1alpha1::{MultiShardSpec, MultigresCluster, ShardPool, StringMap};
+use multigres_crds::v1alpha1::{MultiShardSpec, MultigresCluster, S3Backup, ShardPool, StringMap};
 use multigres_webhooks::report::shorten;
 
 use super::parts::ShardName;
@@ -67,6 +67,10 @@ fn of_others(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
     let of_pools = |differ: fn(&ShardPool, &ShardPool) -> bool| {
         old.pools.iter().any(|was| new.pools.iter().any(|is| was.name == is.name && differ(was, is)))
     };
+    let [old_s3, new_s3] = [old, new].map(|shard| shard.backup.s3.as_ref());
+    let of_bucket = |differ: fn(&S3Backup, &S3Backup) -> bool| {
+        old_s3.zip(new_s3).is_some_and(|(was, is)| differ(was, is))
+    };
     let settings = [
         ("instances", old.durability_policy.is_single() != new.durability_policy.is_single()),
         ("slotFailover", old.has_slot_failover() != new.has_slot_failover()),
@@ -76,6 +80,14 @@ fn of_others(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<String> {
         ("encryptionKeySecretRef", old.backup.encryption_key() != new.backup.encryption_key()),
         ("compression", old.backup.compression != new.backup.compression),
         ("credentialsKeys", was.zip(is).is_some_and(|(was, is)| was != is)),
+        ("backup.s3.endpoint", of_bucket(|was, is| was.endpoint != is.endpoint)),
+        ("backup.s3.region", of_bucket(|was, is| was.region != is.region)),
+        (
+            "credentialsSecretRef",
+            of_bucket(|was, is| was.credentials_secret_ref != is.credentials_secret_ref),
+        ),
+        ("backup.s3", old_s3 != new_s3),
+        ("passwordSecretRef", old.password != new.password),
         ("tls", old_tls != new_tls),
         ("resources", of_pools(|was, is| was.postgres.resources != is.postgres.resources)),
         ("placement", of_pools(|was, is| was.placement != is.placement)),

@@ -7,6 +7,7 @@ use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
 use multigres_webhooks::report::{quote, shorten};
 
 use super::changes::Changes;
+use super::names::Names;
 use super::parts::parts;
 use super::{Reasons, restarts};
 use crate::build::Environment;
@@ -25,9 +26,10 @@ pub fn lost(
     new: &MultigresCluster,
     environment: &Environment,
 ) -> BTreeSet<String> {
+    let names = Names([new, old]);
     let moves = |old: &MultiShard| {
         let new = after.shards.iter().find(|new| new.metadata.name == old.metadata.name);
-        new.is_some_and(|new| may_move_primary(old, new, environment))
+        new.is_some_and(|new| may_move_primary(old, new, environment, names))
     };
     let databases = old.status.iter().flat_map(|status| &status.databases);
     let losses = databases.filter_map(|(name, it)| {
@@ -39,7 +41,7 @@ pub fn lost(
     losses.collect()
 }
 
-fn may_move_primary(old: &MultiShard, new: &MultiShard, environment: &Environment) -> bool {
+fn may_move_primary(old: &MultiShard, new: &MultiShard, environment: &Environment, names: Names<'_>) -> bool {
     let (was, is) = (&old.spec, &new.spec);
     let built = |shard: &MultiShard| {
         parts(Children { shards: vec![shard.clone()], ..Children::default() }, environment)
@@ -51,5 +53,5 @@ fn may_move_primary(old: &MultiShard, new: &MultiShard, environment: &Environmen
         && (shrinks
             || (is.switchover.is_some() && is.switchover != was.switchover)
             || is.voting_pools().any(|pool| is.prefers(pool) && !was.prefers(pool))
-            || !restarts(&built(old), &built(new), &Reasons::default()).is_empty())
+            || !restarts(&built(old), &built(new), &Reasons::default(), names).is_empty())
 }

@@ -114,11 +114,11 @@ fn the_most_disruptive_consequence_comes_first() {
         [
             "multiorch us-east-1: 1 → 0 pods",
             "multiorch us-west-2: 1 → 0 pods",
-            "users_db/0-inf us-west-2-replica: 3 → 1 instances; volumes are kept (Retain)",
+            "users_db us-west-2-replica: 3 → 1 instances; volumes are kept (Retain)",
             "multiadmin: 1 pod restarts (image latest → v2)",
             "multigateway us-east-1: 2 → 1 pods",
-            "users_db/0-inf backups: a volume that fills grows by itself, up to 2731Gi",
-            "users_db/0-inf us-east-1-replica: volumes grow 100Gi → 1Ti online, no restart",
+            "users_db backups: a volume that fills grows by itself, up to 2731Gi",
+            "users_db us-east-1-replica: volumes grow 100Gi → 1Ti online, no restart",
             "multigateway us-west-2: 2 → 4 pods",
         ]
     );
@@ -140,7 +140,7 @@ fn restarts_of_instances_are_described_as_one_at_a_time() {
     };
     let lines = consequences(resources);
     assert_eq!(lines.len(), 1, "{lines:#?}");
-    assert!(lines[0].starts_with("users_db/0-inf: ") && lines[0].ends_with(')'), "{lines:#?}");
+    assert!(lines[0].starts_with("users_db: ") && lines[0].ends_with(')'), "{lines:#?}");
     assert!(
         consequences(|cluster| cluster["spec"]["restartedAt"] = json!("2026-01-01T00:00:00Z"))
             .iter()
@@ -169,7 +169,7 @@ fn changed_parameters_are_named() {
             "search_path default → a, b, c, d, e, f, g",
         ),
     ] {
-        let line = format!("users_db/0-inf: reloaded without a restart ({change})");
+        let line = format!("users_db: reloaded without a restart ({change})");
         assert_eq!(consequences_of(old, new), [line]);
     }
     assert!(consequences_of(parameters("4MB", "on"), parameters("4MB", "on")).is_empty());
@@ -210,7 +210,7 @@ fn labels_of_all_objects_restart_all_pods() {
     let lines =
         consequences(|cluster| cluster["spec"]["observability"] = json!({"objectLabels": {"team": "a"}}));
     assert!(lines.iter().all(|line| line.contains("restart") && line.ends_with("(labels)")), "{lines:#?}");
-    for part in ["users_db/0-inf: 6 pods", "etcd", "multiadmin", "multigateway", "multiorch"] {
+    for part in ["users_db: 6 pods", "etcd", "multiadmin", "multigateway", "multiorch"] {
         assert!(lines.iter().any(|line| line.starts_with(part)), "{part}: {lines:#?}");
     }
 }
@@ -221,7 +221,7 @@ fn metrics_restart_everything_but_etcd() {
     assert_eq!(
         lines,
         [
-            "users_db/0-inf: 6 pods restart one at a time, primary last (observability)",
+            "users_db: 6 pods restart one at a time, primary last (observability)",
             "multiadmin: 1 pod restarts (observability)",
             "multigateway us-east-1: 2 pods restart (observability)",
             "multigateway us-west-2: 2 pods restart (observability)",
@@ -279,7 +279,7 @@ fn images_are_compared_per_container() {
         // The second one has further containers.
         (combined, "postgres:17.5", format!("{combined} → postgres:17.5")),
     ] {
-        let line = format!("users_db/0-inf: 6 pods restart one at a time, primary last (image {change})");
+        let line = format!("users_db: 6 pods restart one at a time, primary last (image {change})");
         assert_eq!(consequences_of(old, new), [line]);
     }
 }
@@ -298,7 +298,7 @@ fn a_removed_part_is_one_consequence() {
     old["spec"]["persistentVolumeClaimRetentionPolicy"] = json!({"whenDeleted": "Delete"});
     let mut new = old.clone();
     drop(entries(&mut new)[0].as_object_mut().unwrap().remove("replica"));
-    let line = "users_db/0-inf us-east-1-replica removed: 2 pods deleted, 2 volumes deleted (Delete)";
+    let line = "users_db us-east-1-replica removed: 2 pods deleted, 2 volumes deleted (Delete)";
     assert_eq!(between(old, new), [line]);
 }
 
@@ -388,7 +388,7 @@ fn the_same_amount_in_another_unit_restarts_nothing() {
 fn a_long_list_of_consequences_is_shortened() {
     let lines = consequences(|cluster| cluster["spec"]["restartedAt"] = json!("2026-01-01T00:00:00Z"));
     assert!(lines.len() <= READABLE + 1, "{lines:#?}");
-    assert!(lines[0].starts_with("users_db/0-inf: 6 pods restart"), "databases come first: {lines:#?}");
+    assert!(lines[0].starts_with("users_db: 6 pods restart"), "databases come first: {lines:#?}");
 }
 
 #[test]
@@ -405,7 +405,7 @@ fn only_the_pods_whose_templates_an_upgrade_changes_restart() {
             .map(|one| one.text)
             .collect()
     };
-    let instances = "users_db/0-inf: 6 pods restart one at a time, primary last (a newer operator)";
+    let instances = "users_db: 6 pods restart one at a time, primary last (a newer operator)";
     let has = |format: i32, part: &str| from(format).iter().any(|line| line.starts_with(part));
     assert!(has(9, instances) && has(9, "multigateway") && !has(9, "multiorch"), "{:#?}", from(9));
     assert_eq!(from(multigres_crds::migration::FORMAT), [""; 0]);

@@ -4,6 +4,7 @@
 //! its author must change it. Merge keys, duplicate keys and scalars are read like kubectl does
 //! ([`merge`](super::merge)).
 
+use multigres_webhooks::document::schema::odd_space;
 use serde_json::{Map, Value};
 use serde_saphyr::budget::BudgetBreach;
 use serde_saphyr::{
@@ -40,9 +41,26 @@ fn documents(text: &str) -> Result<Vec<Node>, Unreadable> {
             }
             _ => UserMessageFormatter.format_message(error).into_owned(),
         };
-        Unreadable { message, span }
+        after_odd_space(text, span.as_ref()).unwrap_or(Unreadable { message, span })
     })?;
     nodes.into_iter().map(|node| merge::as_kubectl(node, text)).collect()
+}
+
+/// The cause of an error, if a space that YAML takes for a letter stands outside of the values in its line or an earlier one.
+fn after_odd_space(text: &str, error: Option<&Span>) -> Option<Unreadable> {
+    let mut end = 0;
+    let mut lines = text.split_inclusive('\n').take(error?.line.try_into().ok()?).map(|line| {
+        end += line.len();
+        (end - line.len(), line)
+    });
+    lines.find_map(|(start, line)| {
+        let (at, message) = odd_space(line)?;
+        let before = line[..at].trim_start_matches([' ', '-']).trim_end();
+        (before.is_empty() || (before.ends_with(':') && !before.contains([' ', '#']))).then(|| Unreadable {
+            message: format!("the line {message}"),
+            span: Some(Span::at(start + at, text)),
+        })
+    })
 }
 
 /// An error without the aliases in which it occurred.

@@ -321,7 +321,7 @@ async fn a_failed_expansion_of_backup_volumes_can_be_reverted() {
     converged(&namespace, "small").await;
     let before = pods().await;
     let output = namespace.apply(&of("20Gi")).await.unwrap();
-    assert!(output.contains("app/0-inf backups: volume grows 10Gi → 20Gi online, no restart"), "{output}");
+    assert!(output.contains("app backups: volume grows 10Gi → 20Gi online, no restart"), "{output}");
     let has = |claim: &Value, storage: &str| {
         let sizes = ["/spec/resources/requests/storage", "/status/capacity/storage"];
         sizes.iter().all(|size| claim.pointer(size) == Some(&storage.into()))

@@ -4,6 +4,7 @@ mod approval;
 mod changes;
 pub mod command;
 mod defaults;
+mod field;
 mod input;
 mod manual;
 mod output;

@@ -18,7 +18,7 @@ use crate::admit::exemption::is_exempt;
 use crate::defaulting::Defaults;
 use crate::document::Document;
 use crate::document::schema::Strictness;
-use crate::fast::json::Json;
+use crate::json::Json;
 use crate::judge;
 use crate::knowledge::impact::Impact;
 use crate::knowledge::lookup::Lookup;

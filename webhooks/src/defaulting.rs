@@ -25,7 +25,7 @@ pub(crate) use self::short::changed_members;
 use crate::document::Document;
 use crate::document::object::Object;
 use crate::document::schema::Strictness;
-use crate::fast::json::Json;
+use crate::json::Json;
 use crate::syntax::is_label_value;
 
 /// The defaults for an object.

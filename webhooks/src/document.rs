@@ -1,8 +1,7 @@
 //! Decodes objects, including invalid ones.
 //!
-//! One wrong value must not hide other errors. A valid object is checked and deserialized in one pass. In an invalid
-//! one, each unusable value is reported, replaced by a neutral placeholder, and marked as *unknown*, so that no rule
-//! uses it.
+//! One wrong value must not hide other errors. Each unusable value is reported, replaced by a neutral placeholder, and
+//! marked as *unknown*, so that no rule uses it.
 
 pub mod object;
 mod object_meta;
@@ -11,14 +10,13 @@ pub mod schema;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use multigres_crds::kind::HasKind;
-use serde::Deserialize;
 use serde::de::{self, DeserializeOwned};
 use serde_json::{Value, json};
 use serde_path_to_error::Segment;
 
 use crate::document::path::{FieldPath, PathSet};
 use crate::document::schema::{Schema, Strictness, Violation, ViolationOrigin};
-use crate::fast::json::{self, Json};
+use crate::json::{self, Json};
 use crate::report::{self, Cause, Reason};
 
 /// A decoded object, and the violations of its schema.
@@ -38,34 +36,17 @@ const ATTEMPTS: usize = 8;
 const LARGE: usize = 5_000;
 
 impl<'j, T: HasKind + DeserializeOwned> Document<'j, T> {
+    /// Decodes an object that the API server has already checked. None if it still cannot be deserialized.
+    pub fn accepted(json: Json<'j>) -> Option<Self> {
+        Some(Self { object: json.read().ok()?, json, unknown: PathSet::default(), violations: Vec::new() })
+    }
+
     /// Decodes an object.
     ///
     /// # Errors
     /// If the text is not an object. Contains the path at which decoding ended.
     pub fn decode(json: Json<'j>, strictness: Strictness) -> Result<Self, Cause> {
         let schema = Schema::of(T::KIND);
-        let read = |schema: &Schema| schema.read(json, strictness);
-        match schema.map_or_else(|| json.read().ok(), read) {
-            Some(object) => Ok(Self::without_violations(object, json)),
-            None => Self::decode_with_placeholders(schema, json, strictness),
-        }
-    }
-
-    /// Decodes an object that the API server has already checked. None if it still cannot be deserialized.
-    pub fn accepted(json: Json<'j>) -> Option<Self> {
-        Some(Self::without_violations(json.read().ok()?, json))
-    }
-
-    fn without_violations(object: T, json: Json<'j>) -> Self {
-        Self { object, json, unknown: PathSet::default(), violations: Vec::new() }
-    }
-
-    /// Decodes an invalid object: reports each unusable value, and replaces it by a placeholder.
-    fn decode_with_placeholders(
-        schema: Option<&Schema>,
-        json: Json<'j>,
-        strictness: Strictness,
-    ) -> Result<Self, Cause> {
         if json.tokens().len() > LARGE
             && let Some(cause) = schema.and_then(|schema| schema.overlong(json))
         {
@@ -126,12 +107,7 @@ where
     })
 }
 
-impl<'j, T> Document<'j, T> {
-    /// The object as it was written.
-    pub(crate) fn json(&self) -> Json<'j> {
-        self.json
-    }
-
+impl<T> Document<'_, T> {
     /// The paths of unusable values.
     pub fn unknown(&self) -> &PathSet {
         &self.unknown
@@ -141,17 +117,6 @@ impl<'j, T> Document<'j, T> {
     pub(crate) fn written(&self) -> Value {
         self.json.value().unwrap_or_default()
     }
-}
-
-/// The spec of an object. None if the API server would refuse it for a new object.
-pub fn valid_spec<T: HasKind>(json: Json<'_>) -> Option<Json<'_>> {
-    #[derive(Deserialize)]
-    struct Identified {
-        metadata: ObjectMeta,
-    }
-    let Identified { metadata } = Schema::of(T::KIND)?.read(json, Strictness::Server)?;
-    let spec = json.field("spec")?;
-    object_meta::violations(&metadata, false).is_empty().then_some(spec)
 }
 
 /// Violations of the schema that the API server would report.

@@ -6,7 +6,6 @@
 pub mod anew;
 mod noise;
 mod other_operator;
-mod short;
 
 use std::collections::HashSet;
 
@@ -14,8 +13,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
 use multigres_crds::v1alpha1::MultigresCluster;
 
-use self::short::Wording;
-pub use self::short::without_derived_names;
 use crate::document::path::{PathSet, in_document_order};
 use crate::document::{self, Document, SchemaViolations};
 use crate::engine::findings::{Findings, Fingerprint, Located};
@@ -62,7 +59,7 @@ pub fn cluster(
             sorted.errors.extend(changes::unapproved_creation(&new.object, cx.lookup));
         }
     }
-    let mut report = sorted.report(new, consequences, advice, &Wording::of(new, old.map(|old| &old.object)));
+    let mut report = sorted.report(new, consequences, advice);
     if !report.errors.is_empty() {
         report.errors.splice(..0, other_operator::cause(&new.written()));
     }
@@ -106,7 +103,7 @@ pub fn object<T: Checked>(new: &Document<'_, T>, old: Option<&Document<'_, T>>, 
     let found = T::findings(rules::all(), new, old, cx.lookup);
     let before = || T::findings(rules::errors(), old?, None, cx.lookup).fingerprints().into();
     let advice = noise::news(sorted.extend(found, before), old, cx.lookup);
-    sorted.report(new, Vec::new(), advice, &Wording::default())
+    sorted.report(new, Vec::new(), advice)
 }
 
 /// True if the API server will call the validating webhook for the object. If not, the mutating webhook must report
@@ -169,21 +166,16 @@ impl Sorted {
         new: &Document<'_, T>,
         consequences: Vec<String>,
         advice: Vec<Warning>,
-        wording: &Wording,
     ) -> Report {
         let consequences =
             consequences.into_iter().map(|message| Warning { rule: None, field: None, message });
         let (mut errors, mut kept) = (self.errors, self.kept);
         if !errors.is_empty() || !kept.is_empty() {
             let written = new.written();
-            for all in [&mut errors, &mut kept] {
-                wording.errors(all, &self.schema_errors);
-            }
             [errors, kept] =
                 [errors, kept].map(|all| in_document_order(all, &written, |one: &Located| &one.path));
         }
-        let mut warnings = consequences.chain(kept.into_iter().map(old_error)).chain(advice).collect();
-        wording.warnings(&mut warnings);
+        let warnings = consequences.chain(kept.into_iter().map(old_error)).chain(advice).collect();
         Report {
             errors: errors.into_iter().map(|located| located.cause).collect(),
             warnings: wrapped(noise::unacknowledged(warnings, new.object.meta())),

@@ -9,7 +9,7 @@ pub mod admit;
 pub mod defaulting;
 pub mod document;
 pub mod engine;
-pub mod fast;
+pub mod json;
 pub mod judge;
 pub mod knowledge;
 pub mod plan;

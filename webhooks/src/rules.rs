@@ -33,7 +33,6 @@ mod initdb;
 mod internal_tls;
 mod kubernetes;
 mod logins;
-mod lost_instances;
 pub(crate) mod manifests;
 mod memberships;
 mod minor_versions;
@@ -166,6 +165,7 @@ pub const RULES: &[Rule] = &[
     initdb::C39,
     single_instances::C40,
     versions::C41,
+    own_images::C42,
     immutable::U01,
     topology_moves::U02,
     etcd_members::U03,
@@ -239,15 +239,14 @@ pub const WARNINGS: &[Rule] = &[
     shared_gateways::W23,
     units::W33,
     units::W34,
-    logins::L04,
     logins::L03,
     cutovers::W49,
     imports::I04,
     forced_rollouts::W19,
-    lost_instances::W22,
     parameters::W31,
     collations::W38,
     kubernetes::moves::W51,
+    kubernetes::neighbors::W56,
     storage::W14,
     images::W01,
     own_images::W26,
@@ -292,8 +291,6 @@ pub const WARNINGS: &[Rule] = &[
     minor_versions::W55,
     images::W02,
     availability::W08,
-    availability::W09,
-    survival::W36,
     survival::W35,
 ];
 
@@ -309,7 +306,7 @@ pub(crate) const DANGERS: [&str; 7] = [
 ];
 
 /// Ids that no rule has any more, and that manifests may still acknowledge. No new rule may get one of them.
-pub(crate) const RETIRED: [&str; 6] = ["B09", "C24", "U17", "W07", "W18", "W46"];
+pub(crate) const RETIRED: [&str; 10] = ["B09", "C24", "L04", "U17", "W07", "W09", "W18", "W22", "W36", "W46"];
 
 /// The ids of the rules that the annotation of an object names.
 pub(crate) fn acknowledged(metadata: &ObjectMeta) -> impl Iterator<Item = &str> {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::document::Document;
 use crate::document::schema::Strictness;
-use crate::fast::json::{Json, Parsed};
+use crate::json::{Json, Parsed};
 
 /// The cluster of the proposal.
 pub fn sample() -> Value {

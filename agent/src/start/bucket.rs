@@ -35,7 +35,7 @@ pub fn check() -> Result<()> {
             unreadable(&error)
         }
     })?;
-    ensure!(!is_used, "{place} {advice}");
+    ensure!(!is_used || (trial.may_be_same && is_own(&repository)?), "{place} {advice}");
     let probe = format!("write-test-{}", pod_name());
     match plain.run(&["repo-put", &probe]) {
         Err(error) if code_of(&error) != Some(NO_SUCH_COMMAND) => return Err(unwritable(&error, &place)),
@@ -46,6 +46,14 @@ pub fn check() -> Result<()> {
         mark(&Bucket::of(&repository)?, claim, Purpose::Write)?;
     }
     BUCKET_CHECKED.put(format!("{note}\n"))
+}
+
+/// True if a repository has the backups of the local data. The marks then tell if it belongs to a copy of that data.
+fn is_own(repository: &Repository) -> Result<bool> {
+    let control = DATA.join("global/pg_control");
+    let system = control.has()?.then(|| std::fs::read(&control)).transpose()?;
+    let system = system.and_then(|bytes| bytes.first_chunk().copied()).map(u64::from_ne_bytes);
+    Ok(system.is_some() && repository.info()?.db.last().map(|database| database.system_id) == system)
 }
 
 /// If a pod with this place must try it: what it notes afterwards, and what is wrong if the place has backups.
@@ -80,7 +88,7 @@ mod tests {
             (false, Some("p"), Some("p"), true, None),
             (false, Some("q"), None, false, None),
         ] {
-            let trial = Trial { is_new, moves_to: moves_to.map(str::to_owned) };
+            let trial = Trial { is_new, moves_to: moves_to.map(str::to_owned), may_be_same: false };
             assert_eq!(
                 reason(&trial, "p", passed, has_data).map(|(note, _)| note),
                 expected,

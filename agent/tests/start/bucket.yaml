@@ -40,6 +40,14 @@
     echo 'e r b/q' >bucket-checked; moves 'e r b/p'; cat bucket-checked
     put "$REPOSITORY" backup/x; moves 'e r b/p'; rm bucket-checked; moves 'f r b/p'; moves 'e r b/p'
   prints: starts e r b/p starts starts b/p has backups already. Use
+- name: under another name of its store, a shard finds its own backups, and takes no others for them
+  setup: *new
+  script: |
+    mkdir -p pg_data/global; printf '\7\0\0\0\0\0\0\0' >pg_data/global/pg_control; put "$REPOSITORY" backup/x
+    fact trial '{"isNew": false, "movesTo": "e r b/p", "mayBeSame": true}'; fact claim '{"owner": "ns_c_1", "isNew": false, "awaitsData": false}'
+    export HOOK='[ $command != info ] || exec echo "[{\"repo\":[{\"status\":{\"code\":0,\"message\":\"ok\"}}],\"db\":[{\"system-id\":$SYSTEM}]}]"'
+    export SYSTEM=8; starts check-bucket; SYSTEM=7; starts check-bucket
+  prints: b/p has backups already. Use starts
 - name: a shard without a trial asks no bucket
   setup: *new
   script: fact trial null; check; cat "$ROOT/calls"

@@ -105,7 +105,7 @@ pub fn backup_limit(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec
         .as_ref()
         .filter(|it| it.backup_volume_follows_data.unwrap_or(it.backup_volume_size.is_none()))?;
     let groups = table_groups(database);
-    let claims = groups.iter().flat_map(|it| &it.pools).filter_map(|it| it.fields.data_volume_claim_template);
+    let claims = groups.iter().flat_map(|it| &it.pools).filter_map(|it| it.claim());
     let sizes = claims.flat_map(|claim| [&claim.resources.requests.storage, &claim.grow_up_to]);
     let data = sizes.flatten().filter_map(Quantity::value).max()?;
     let retention = backup_setting(spec, database, |backup| backup.retention.as_ref());
@@ -121,7 +121,7 @@ pub fn unshared_backup_volume(spec: &MultigresClusterSpec) -> VolumeClaimTemplat
 
 /// True if each shard of a database has a single instance.
 pub fn is_single(database: &DatabaseTemplateSpec) -> bool {
-    database.durability_policy.unwrap_or_default().is_single()
+    database.policy().is_single()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Resolves the way of a database's clients, and shares `max_connections` out.
 
-use super::pools::{Origin, TableGroupSource};
+use super::pools::TableGroupSource;
 use crate::v1alpha1::{CellTemplate, Connection, DatabaseTemplateSpec, GatewayTls, MultigresClusterSpec};
 
 /// Number of connections to an instance that its pooler leaves for others.
@@ -24,7 +24,7 @@ pub(super) fn clients_cell<'s, 'g>(
     group: &TableGroupSource<'g>,
 ) -> (&'g str, Option<&'s CellTemplate>) {
     let pools = || group.pools.iter();
-    let preferred = pools().find(|pool| matches!(pool.origin, Origin::Primary { .. }));
+    let preferred = pools().find(|pool| pool.is_primary());
     let cell = preferred.or_else(|| pools().next()).map_or("", |pool| pool.cell);
     (cell, spec.cells.templates.iter().find(|template| template.name == cell))
 }

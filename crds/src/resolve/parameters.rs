@@ -1,12 +1,13 @@
 //! Resolves the parameters of PostgreSQL.
 
 use super::default_values;
+use super::libraries::{PRELOADED, implied_libraries};
 use super::pools::{PoolFields, TableGroupSource};
+use super::written_settings::{settings, sizing, written_parameter};
 use crate::parameter::{canonical, find, integer};
 use crate::quantity::Quantity;
 use crate::v1alpha1::{
-    DatabaseTemplateSpec, MultigresClusterSpec, PostgresqlSettings, ResourceRequirements, Sizing, StringMap,
-    VolumeClaimTemplate,
+    DatabaseTemplateSpec, MultigresClusterSpec, ResourceRequirements, Sizing, StringMap, VolumeClaimTemplate,
 };
 
 /// One unit. Quantities are counted in billionths.
@@ -65,7 +66,10 @@ pub fn parameters(
     group: &TableGroupSource<'_>,
 ) -> StringMap {
     let mut parameters = match sizing(spec, database) {
-        Sizing::Auto => sized(group),
+        Sizing::Auto => {
+            let limits = [MAX_CONNECTIONS, MAX_LOCKS].map(|limit| limit.of(spec, database));
+            sized(group, written_parameter(spec, database, "huge_pages"), limits)
+        }
         // The slot of a slow standby must not fill the volume of the primary.
         Sizing::None if database.slot_failover == Some(true) => {
             let [.., (name, size)] = log_sizes(volumes(group));
@@ -76,6 +80,12 @@ pub fn parameters(
     for written in settings(spec, database).into_iter().rev().flatten() {
         let listed = |(name, value): (&String, &String)| (canonical(name).into_owned(), value.clone());
         parameters.extend(written.parameters.iter().map(listed));
+    }
+    let implied = implied_libraries(spec, database, &group.pools);
+    if !implied.is_empty() {
+        let written = parameters.remove(PRELOADED).filter(|list| !list.trim().is_empty());
+        let all: Vec<&str> = written.as_deref().into_iter().chain(implied).collect();
+        parameters.insert(PRELOADED.to_owned(), all.join(", "));
     }
     parameters
 }
@@ -91,42 +101,24 @@ pub fn listed_name(name: &str) -> &str {
     }
 }
 
-/// The value that a database writes for a parameter, or else the one that is written for all databases.
-pub fn written_parameter<'a>(
-    spec: &'a MultigresClusterSpec,
-    database: &'a DatabaseTemplateSpec,
-    name: &str,
-) -> Option<&'a str> {
-    let written = settings(spec, database).into_iter().flatten().find_map(|own| find(&own.parameters, name));
-    written.map(|(_, value)| value.as_str())
-}
-
-/// The settings of a database, and those of all databases.
-fn settings<'a>(
-    spec: &'a MultigresClusterSpec,
-    database: &'a DatabaseTemplateSpec,
-) -> [Option<&'a PostgresqlSettings>; 2] {
-    let shared = spec.databases.as_ref().and_then(|databases| databases.postgresql.as_ref());
-    [database.postgresql.as_ref(), shared]
-}
-
-/// The source of the parameters that neither a database nor the cluster sets.
-pub fn sizing(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Sizing {
-    settings(spec, database).into_iter().flatten().find_map(|own| own.sizing).unwrap_or_default()
-}
-
 /// Derives parameters from the smallest resources and the smallest volume of a shard, because any instance may
 /// become the primary. The shared buffers take a quarter of the memory, and all connections together may sort in
-/// another quarter.
-fn sized(group: &TableGroupSource<'_>) -> StringMap {
+/// another quarter. The buffers fill the huge pages, if these hold more or are demanded.
+fn sized(group: &TableGroupSource<'_>, huge_pages: Option<&str>, limits: [i32; 2]) -> StringMap {
     let smallest = |amount: fn(&PoolFields<'_>) -> i128| {
         group.pools.iter().map(|pool| amount(&pool.fields)).min().unwrap_or_default()
     };
     let memory = smallest(|member| resource(member, "memory")) / MEBIBYTE;
     let processors = (smallest(|member| resource(member, "cpu")) + UNIT - 1) / UNIT;
+    let pages = huge_pages_of(group.pools.iter().map(|pool| pool.fields.postgres.resources), huge_pages);
+    let is_demanded = huge_pages.is_some_and(|value| !value.eq_ignore_ascii_case("try"));
+    let in_pages = pages.map(|pages| i128::from(buffers_within(pages, limits)));
     let workers = processors.clamp(2, 32);
     let sized = [
-        ("shared_buffers", megabytes(memory / 4)),
+        (
+            "shared_buffers",
+            megabytes(in_pages.filter(|size| is_demanded || *size > memory / 4).unwrap_or(memory / 4)),
+        ),
         ("effective_cache_size", megabytes(memory * 3 / 4)),
         ("work_mem", megabytes(memory / 4 / i128::from(MAX_CONNECTIONS.sized))),
         ("maintenance_work_mem", megabytes((memory / 16).min(2048))),
@@ -142,8 +134,28 @@ fn sized(group: &TableGroupSource<'_>) -> StringMap {
     all.map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-fn volumes<'a>(group: &TableGroupSource<'a>) -> impl Iterator<Item = &'a VolumeClaimTemplate> {
-    group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template)
+/// The mebibytes of huge pages that each of some containers has, if the value of `huge_pages` lets PostgreSQL use them.
+pub fn huge_pages_of<'a>(
+    containers: impl Iterator<Item = Option<&'a ResourceRequirements>>,
+    setting: Option<&str>,
+) -> Option<i32> {
+    let largest = |resources: Option<&ResourceRequirements>| {
+        let pages = resources?.limits.iter().filter(|(name, _)| name.starts_with("hugepages-"));
+        i32::try_from(pages.filter_map(|(_, amount)| positive(amount)).max()? / MEBIBYTE).ok()
+    };
+    let is_off = setting
+        .is_some_and(|value| ["off", "false", "no", "0"].iter().any(|off| value.eq_ignore_ascii_case(off)));
+    containers.map(largest).min().flatten().filter(|_| !is_off)
+}
+
+/// The mebibytes of shared buffers that fit into huge pages, beside their descriptors, the WAL buffers and the locks.
+pub fn buffers_within(pages: i32, [connections, locks]: [i32; 2]) -> i32 {
+    let of_sessions = i128::from(connections) * (50_000 + 350 * i128::from(locks)) / (1 << 20);
+    i32::try_from(i128::from(pages - pages / 20 - 35) - of_sessions).unwrap_or_default().max(1)
+}
+
+fn volumes<'a>(group: &'a TableGroupSource<'_>) -> impl Iterator<Item = &'a VolumeClaimTemplate> {
+    group.pools.iter().filter_map(|pool| pool.claim())
 }
 
 /// Sizes of the WAL, which takes less than a third of the smallest volume. When volumes grow, a server may keep its

@@ -1,15 +1,18 @@
-//! Reads the pools of a database, which can be written in two forms.
+//! Gives the three ways to write a database one form: table groups with pools, each of which knows where it is written.
 
+use std::borrow::Cow;
+use std::collections::HashSet;
 use std::ops::Range;
 
 use sha2::{Digest, Sha256};
 
 use crate::v1alpha1::{
-    Container, DatabaseTemplateSpec, Placement, Pool, PoolType, ShortPool, StringMap, VolumeClaimTemplate,
+    AccessMode, Container, DatabaseTemplateSpec, Placement, Pool, PoolType, ShortPool, StringMap,
+    VolumeClaimTemplate,
 };
 use crate::{ShortString, defaults};
 
-/// A table group, in either form.
+/// A table group, in any form.
 #[derive(Clone, Debug)]
 pub struct TableGroupSource<'a> {
     /// Name of the table group.
@@ -18,11 +21,11 @@ pub struct TableGroupSource<'a> {
     pub shards: i32,
     /// The pools of each shard.
     pub pools: Vec<PoolSource<'a>>,
-    /// Index in `tableGroups`. None in the `pools` form.
+    /// Index in `tableGroups`. None in the other forms.
     pub index: Option<usize>,
 }
 
-/// A pool, in either form.
+/// A pool, in any form.
 #[derive(Clone, Debug)]
 pub struct PoolSource<'a> {
     /// Name of the pool, either written or derived.
@@ -40,6 +43,11 @@ pub struct PoolSource<'a> {
 /// Position of a pool, relative to the database's spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
+    /// The fields beside `instances`.
+    Short {
+        /// True if the pool is `primary` in the long form.
+        is_primary: bool,
+    },
     /// `pools[entry].primary`
     Primary {
         /// Index of the entry.
@@ -60,11 +68,11 @@ pub enum Origin {
 }
 
 /// The written fields of a pool, except name, type and cell.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 #[expect(missing_docs, reason = "the fields are those of `ShortPool`")]
 pub struct PoolFields<'a> {
     pub replicas: Option<i32>,
-    pub data_volume_claim_template: Option<&'a VolumeClaimTemplate>,
+    pub data_volume_claim_template: Option<Cow<'a, VolumeClaimTemplate>>,
     pub postgres: ContainerRef<'a>,
     pub multi_pooler: ContainerRef<'a>,
     pub placement: Option<&'a Placement>,
@@ -85,6 +93,23 @@ impl TableGroupSource<'_> {
     /// Number of instances of each shard.
     pub fn instances(&self) -> i32 {
         self.pools.iter().fold(0_i32, |all, pool| all.saturating_add(pool.fields.replicas()))
+    }
+}
+
+impl PoolSource<'_> {
+    /// True for the pool in which the primary should run.
+    pub fn is_primary(&self) -> bool {
+        matches!(self.origin, Origin::Primary { .. } | Origin::Short { is_primary: true })
+    }
+
+    /// True if the pool follows from the fields beside `instances`.
+    pub fn is_short(&self) -> bool {
+        matches!(self.origin, Origin::Short { .. })
+    }
+
+    /// The data volume of each instance.
+    pub fn claim(&self) -> Option<&VolumeClaimTemplate> {
+        self.fields.data_volume_claim_template.as_deref()
     }
 }
 
@@ -131,7 +156,7 @@ macro_rules! pool_fields {
     ($written:ident) => {
         PoolFields {
             replicas: $written.replicas,
-            data_volume_claim_template: $written.data_volume_claim_template.as_ref(),
+            data_volume_claim_template: $written.data_volume_claim_template.as_ref().map(Cow::Borrowed),
             postgres: $written.postgres.as_ref().into(),
             multi_pooler: $written.multi_pooler.as_ref().or($written.multipooler.as_deref()).into(),
             placement: $written.placement.as_deref(),
@@ -154,30 +179,21 @@ impl<'a> From<&'a Pool> for PoolFields<'a> {
     }
 }
 
-/// The table groups of a database. In the `pools` form, there is one group with one shard.
+/// The table groups of a database. Without `tableGroups`, there is one group with one shard.
 pub fn table_groups(database: &DatabaseTemplateSpec) -> Vec<TableGroupSource<'_>> {
-    if !database.table_groups.is_empty() {
+    let pools = if database.is_short() {
+        short_form(database)
+    } else if database.table_groups.is_empty() && !database.pools.is_empty() {
+        database.pools.iter().enumerate().flat_map(|(entry, pools)| of_entry(entry, pools)).collect()
+    } else {
         return database
             .table_groups
             .iter()
             .enumerate()
             .map(|(index, group)| full_form(index, group))
             .collect();
-    }
-    if database.pools.is_empty() {
-        return Vec::new();
-    }
-    vec![TableGroupSource {
-        name: defaults::TABLE_GROUP,
-        shards: 1,
-        pools: database
-            .pools
-            .iter()
-            .enumerate()
-            .flat_map(|(entry, pools)| short_form(entry, pools))
-            .collect(),
-        index: None,
-    }]
+    };
+    vec![TableGroupSource { name: defaults::TABLE_GROUP, shards: 1, pools, index: None }]
 }
 
 /// One table group of a database, without resolving the others.
@@ -208,10 +224,53 @@ fn full_form(group: usize, source: &crate::v1alpha1::TableGroup) -> TableGroupSo
     }
 }
 
-fn short_form(entry: usize, pools: &crate::v1alpha1::CellPools) -> impl Iterator<Item = PoolSource<'_>> {
+fn short_form(database: &DatabaseTemplateSpec) -> Vec<PoolSource<'_>> {
+    let mut claim = VolumeClaimTemplate {
+        access_modes: AccessMode::ReadWriteOnce.into(),
+        storage_class_name: database.storage_class_name.clone(),
+        grow_up_to: database.grow_up_to.clone(),
+        ..VolumeClaimTemplate::default()
+    };
+    claim.resources.requests.storage.clone_from(&database.storage);
+    let fields = PoolFields {
+        data_volume_claim_template: Some(Cow::Owned(claim)),
+        postgres: ContainerRef { image: None, resources: database.resources.as_ref() },
+        placement: database.placement.as_deref(),
+        pod_labels: Some(&database.pod_labels),
+        pod_annotations: Some(&database.pod_annotations),
+        service_account_name: database.service_account_name.as_ref(),
+        ..PoolFields::default()
+    };
+    let pool = |(cell, replicas), role: &str, type_| PoolSource {
+        name: ShortString::concat(&[cell, "-", role]),
+        cell,
+        type_,
+        fields: PoolFields { replicas: Some(replicas), ..fields.clone() },
+        origin: Origin::Short { is_primary: role == "primary" && !database.has_read_replicas() },
+    };
+    let voters = shares(database.instances.unwrap_or(defaults::INSTANCES), &database.cells).enumerate();
+    let voters = voters
+        .map(|(index, share)| pool(share, if index == 0 { "primary" } else { "replica" }, PoolType::Replica));
+    let readers = database.read_replicas.filter(|_| database.has_read_replicas());
+    let readers = readers.into_iter().flat_map(|readers| shares(readers, &database.cells));
+    voters.chain(readers.map(|share| pool(share, "readOnly", PoolType::ReadOnly))).collect()
+}
+
+/// Deals instances out to the cells in turn. A cell without one is left out, unless it is the first. Without any cell, its
+/// name is empty, and admission asks for one.
+fn shares(instances: i32, written: &[String]) -> impl Iterator<Item = (&str, i32)> {
+    let mut seen = HashSet::new();
+    let mut cells: Vec<&str> = written.iter().map(String::as_str).filter(|cell| seen.insert(*cell)).collect();
+    cells.resize(cells.len().max(1), "");
+    let count = i32::try_from(cells.len()).unwrap_or(i32::MAX);
+    let cells = (0..instances.max(1)).zip(cells);
+    cells.map(move |(index, cell)| (cell, instances / count + i32::from(index < instances % count)))
+}
+
+fn of_entry(entry: usize, pools: &crate::v1alpha1::CellPools) -> impl Iterator<Item = PoolSource<'_>> {
     let primary = pools.primary.as_ref().map(PoolFields::from);
     let replica = pools.replica.as_ref().map(PoolFields::from);
-    let replica = replica.map(|replica| replica.inheriting(primary.unwrap_or_default()));
+    let replica = replica.map(|replica| replica.inheriting(primary.clone().unwrap_or_default()));
     let pool = move |role: &str, fields, origin| PoolSource {
         name: ShortString::concat(&[&pools.cell, "-", role]),
         cell: &pools.cell,

@@ -53,7 +53,7 @@ impl ChildResolver<'_> {
             unit,
             global_topology: in_root(&self.global_topology, unit.then_some(&name)),
             database_record: None,
-            durability_policy: spec.durability_policy.unwrap_or_default(),
+            durability_policy: spec.policy(),
             password: self.password(database),
             backup: backup(self.spec, spec),
             restore_from: restore_from(database, &range, &self.name).map(Box::new),
@@ -72,7 +72,7 @@ impl ChildResolver<'_> {
             pods: self.pods.clone(),
             paused: self.paused,
             force_rollout_at: self.spec.force_rollout_at.clone(),
-            primary_preference: spec.primary_preference.clone(),
+            primary_preference: spec.preference(),
             switchover: None,
             direct_access: has_access
                 .then(|| ShardAccess { tls: direct_tls(self.spec, spec, group).cloned() }),
@@ -86,15 +86,15 @@ impl ChildResolver<'_> {
     }
 
     fn pool(&self, database: &DatabaseTemplateSpec, pool: &PoolSource<'_>) -> ShardPool {
-        let fields = pool.fields;
+        let fields = &pool.fields;
         ShardPool {
             name: pool.name.to_string(),
             cell: pool.cell.to_owned(),
             type_: pool.type_,
-            primary_preferred: matches!(pool.origin, super::Origin::Primary { .. }),
+            primary_preferred: pool.is_primary(),
             slot_failover: database.slot_failover == Some(true) && pool.type_ == PoolType::Replica,
             replicas: fields.replicas(),
-            data_volume_claim_template: fields.data_volume_claim_template.cloned().unwrap_or_default(),
+            data_volume_claim_template: pool.claim().cloned().unwrap_or_default(),
             postgres: ResolvedContainer {
                 image: postgres_image(self.spec, database, pool).to_owned(),
                 resources: fields

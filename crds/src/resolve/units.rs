@@ -37,7 +37,7 @@ pub fn is_unit(spec: &MultigresClusterSpec, shard: &names::Shard<'_>) -> bool {
 /// True if the table group `default` of a database has one shard.
 pub fn has_default_shard(database: &DatabaseTemplateSpec) -> bool {
     if database.table_groups.is_empty() {
-        return !database.pools.is_empty() || database.storage.is_some();
+        return !database.pools.is_empty() || database.is_short();
     }
     let mut groups = database.table_groups.iter();
     groups.any(|group| group.name == defaults::TABLE_GROUP && group.partitioning.shards == 1)
@@ -90,7 +90,7 @@ pub(super) fn later_version<'a>(
 pub fn unit_count(spec: &MultigresClusterSpec) -> i64 {
     let shards = |DatabaseTemplate { spec, .. }: &DatabaseTemplate| -> i64 {
         if spec.table_groups.is_empty() {
-            return (!spec.pools.is_empty()).into();
+            return has_default_shard(spec).into();
         }
         spec.table_groups.iter().map(|group| i64::from(group.partitioning.shards.max(0))).sum()
     };

@@ -216,8 +216,12 @@ impl S3Backup {
 
     /// True if both name the same place, whatever their credentials are, and however they spell the endpoint.
     pub fn is_same_place(&self, other: &Self) -> bool {
-        (&self.bucket, &self.region, &self.key_prefix) == (&other.bucket, &other.region, &other.key_prefix)
-            && self.server("") == other.server("")
+        self.has_same_path(other) && self.region == other.region && self.server("") == other.server("")
+    }
+
+    /// True if both name the same bucket and prefix. Another host or region may then lead to the same store.
+    pub fn has_same_path(&self, other: &Self) -> bool {
+        (&self.bucket, &self.key_prefix) == (&other.bucket, &other.key_prefix)
     }
 
     /// The server of the bucket as pods of a namespace reach it, in a form that can be compared. None for AWS, whose

@@ -4,6 +4,7 @@ mod backup;
 mod changes;
 mod cluster;
 mod common;
+mod completion;
 mod connection;
 mod contents;
 mod databases;

@@ -1,172 +1,69 @@
-//! Writes out what a short manifest leaves out, whenever a spec is read. So all other code knows only the long forms, and
-//! nothing is stored inside of lists. Only specs that a release has refused are changed.
-
-mod claims;
-mod pools;
-
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+//! What the fields beside `instances` imply for a database and its cluster. `resolve::table_groups` has their pools.
 
 use super::*;
-use crate::defaults;
-use crate::resolve::is_managed;
+use crate::resolve::default_database;
 
-impl Serialize for MultigresClusterSpec {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, serializer)
+impl DatabaseTemplateSpec {
+    /// True if the database is written with `instances` or `storage`, and without pools.
+    pub fn is_short(&self) -> bool {
+        (self.instances.is_some() || self.storage.is_some())
+            && self.pools.is_empty()
+            && self.table_groups.is_empty()
     }
-}
 
-impl<'de> Deserialize<'de> for MultigresClusterSpec {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut spec = Self::deserialize(deserializer)?;
-        let topology = &mut spec.global_topo_server;
-        if topology.root_path.is_empty() && topology.external.is_none() {
-            defaults::ROOT_PATH.clone_into(&mut topology.root_path);
+    /// The durability policy, or its default.
+    pub fn policy(&self) -> DurabilityPolicy {
+        let is_alone = self.instances == Some(1) && self.is_short();
+        self.durability_policy.or(is_alone.then_some(DurabilityPolicy::AtLeast1)).unwrap_or_default()
+    }
+
+    /// True if the short form has read replicas. Its long form is then a table group, which has no `primary` pool.
+    pub fn has_read_replicas(&self) -> bool {
+        self.is_short()
+            && self.read_replicas > Some(0)
+            && self.cells.first().is_some_and(|cell| !cell.is_empty())
+    }
+
+    /// `primaryPreference`, with the first of several `cells` if no `primary` pool stands for it.
+    pub fn preference(&self) -> Option<Box<PrimaryPreference>> {
+        let mut preference = self.primary_preference.clone();
+        if self.has_read_replicas() && self.cells.iter().any(|cell| *cell != self.cells[0]) {
+            let preference = preference.get_or_insert_default();
+            if preference.cells.is_empty() && preference.pools.is_empty() {
+                preference.cells.push(self.cells[0].clone());
+            }
         }
-        let (class, cell) = (claims::shared_class(&spec), only_cell(&spec.cells));
-        databases(&mut spec.databases).for_each(|database| pools::write_out(database, &cell));
-        place_pools(&mut spec);
-        claims::complete(&mut spec, class.as_ref());
-        if spec.has_only_needed_components() {
-            spec.cells.templates.iter_mut().for_each(keep_inside);
-        }
-        Ok(spec)
+        preference
+    }
+
+    /// The fields of the short form that are set.
+    pub fn short_fields(&self) -> impl Iterator<Item = &'static str> + use<> {
+        let fields = [
+            ("instances", self.instances.is_some()),
+            ("storage", self.storage.is_some()),
+            ("storageClassName", self.storage_class_name.is_some()),
+            ("growUpTo", self.grow_up_to.is_some()),
+            ("resources", self.resources.is_some()),
+            ("readReplicas", self.read_replicas.is_some()),
+            ("cells", !self.cells.is_empty()),
+            ("placement", self.placement.is_some()),
+            ("podLabels", !self.pod_labels.is_empty()),
+            ("podAnnotations", !self.pod_annotations.is_empty()),
+            ("serviceAccountName", self.service_account_name.is_some()),
+        ];
+        fields.into_iter().filter(|(_, is_set)| *is_set).map(|(name, _)| name)
     }
 }
 
-fn databases(section: &mut Option<DatabasesSection>) -> impl Iterator<Item = &mut DatabaseTemplateSpec> {
-    section.iter_mut().flat_map(|section| &mut section.templates).map(|template| &mut template.spec)
-}
-
-fn full_pools(groups: &mut [TableGroup]) -> impl Iterator<Item = &mut Pool> {
-    groups.iter_mut().flat_map(|group| &mut group.shard_template.pools)
-}
-
-/// The cell of the pools that name none. Empty if there are several.
-fn only_cell(cells: &CellsSection) -> String {
-    match cells.templates.as_slice() {
-        [] if is_managed(cells.managed) => defaults::CELL.to_owned(),
-        [only] => only.name.clone(),
-        _ => String::new(),
-    }
-}
-
-/// Puts the pools without a cell into the only one, which is added if there is none.
-fn place_pools(spec: &mut MultigresClusterSpec) {
-    let mut is_wanted = spec.has_only_needed_components();
-    let mut places = Vec::new();
-    for database in databases(&mut spec.databases) {
-        // Such a database is refused, and a missing cell would be the wrong advice.
-        is_wanted |= database.pools.is_empty() && database.table_groups.is_empty();
-        places.extend(database.pools.iter_mut().map(|entry| &mut entry.cell));
-        places.extend(full_pools(&mut database.table_groups).map(|pool| &mut pool.cell));
-    }
-    is_wanted |= places.iter().any(|cell| ["", defaults::CELL].contains(&&***cell));
-    let cells = &mut spec.cells;
-    if is_wanted && cells.templates.is_empty() && is_managed(cells.managed) {
-        cells.templates.push(CellTemplate { name: defaults::CELL.to_owned(), ..CellTemplate::default() });
-    }
-    if let [only] = cells.templates.as_slice() {
-        for cell in places.into_iter().filter(|cell| cell.is_empty()) {
-            *cell = only.name.as_str().into();
-        }
-    }
-}
-
-/// Lets no other field of a gateway choose the type of its Service.
-fn keep_inside(cell: &mut CellTemplate) {
-    if let Some(gateway) = &mut cell.spec.multi_gateway {
-        gateway.service.get_or_insert_default().type_.get_or_insert(ServiceType::ClusterIP);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{Value, from_value, json, to_value};
-
-    use super::*;
-
-    fn read(database: &Value, cells: &Value) -> MultigresClusterSpec {
-        let templates = json!([{"name": "app", "spec": database}]);
-        let databases = json!({"connection": "Direct", "onlyNeededComponents": true, "templates": templates});
-        from_value(json!({"cells": cells, "databases": databases})).unwrap()
+impl MultigresClusterSpec {
+    /// The default database, or else the first one, if it has the short form.
+    pub fn class_source(&self) -> Option<&DatabaseTemplate> {
+        let default = default_database(self).and_then(|name| self.database(name));
+        default.or(self.databases.as_ref()?.templates.first()).filter(|database| database.spec.is_short())
     }
 
-    #[test]
-    fn each_longer_form_means_the_same_and_survives_a_round_trip() {
-        let short = read(&json!({"storage": "10Gi"}), &json!({}));
-        let size = json!({"requests": {"storage": "10Gi"}});
-        let pool = json!({"replicas": 3, "dataVolumeClaimTemplate": {"resources": size}});
-        let mut whole = pool.clone();
-        whole["dataVolumeClaimTemplate"]["accessModes"] = json!(["ReadWriteOnce"]);
-        for (database, cells) in [
-            (json!({"instances": 3, "storage": "10Gi"}), json!({})),
-            (json!({"pools": [{"primary": pool}]}), json!({})),
-            (json!({"pools": [{"cell": "main", "primary": pool}]}), json!({})),
-            (
-                json!({"pools": [{"cell": "main", "primary": whole}]}),
-                json!({"templates": [{"name": "main"}]}),
-            ),
-        ] {
-            assert_eq!(read(&database, &cells), short, "{database}");
-        }
-        assert_eq!(from_value::<MultigresClusterSpec>(to_value(&short).unwrap()).unwrap(), short);
-    }
-
-    /// The name, cell and number of instances of each pool.
-    fn pools_of(database: &Value, cells: &[&str]) -> String {
-        let templates: Vec<Value> = cells.iter().map(|name| json!({"name": name})).collect();
-        let spec = read(database, &json!({"templates": templates}));
-        let database = &spec.database("app").unwrap().spec;
-        assert_eq!(database.short_fields().count(), 0);
-        assert_eq!(from_value::<MultigresClusterSpec>(to_value(&spec).unwrap()).unwrap(), spec);
-        let pools = crate::resolve::table_groups(database).remove(0).pools;
-        let pools =
-            pools.iter().map(|pool| format!("{} {} {}", pool.name, pool.cell, pool.fields.replicas()));
-        pools.collect::<Vec<_>>().join(", ")
-    }
-
-    #[test]
-    fn instances_and_read_replicas_are_dealt_out_to_the_cells() {
-        for (database, cells, expected) in [
-            (json!({"instances": 3, "readReplicas": 0}), &[][..], "main-primary main 3"),
-            (json!({"instances": 3, "readReplicas": 2}), &[], "main-primary main 3, main-readOnly main 2"),
-            (json!({"instances": 3, "readReplicas": 1}), &["a"], "a-primary a 3, a-readOnly a 1"),
-            (json!({"instances": 3, "cells": ["b", "a", "b"]}), &["a", "b"], "b-primary b 2, a-replica a 1"),
-            (
-                json!({"instances": 2, "cells": ["a", "b", "c"]}),
-                &["a", "b", "c"],
-                "a-primary a 1, b-replica b 1",
-            ),
-            (
-                json!({"instances": 4, "readReplicas": 1, "cells": ["a", "b"]}),
-                &["a", "b"],
-                "a-primary a 2, b-replica b 2, a-readOnly a 1",
-            ),
-        ] {
-            assert_eq!(pools_of(&database, cells), expected, "{database}");
-        }
-    }
-
-    #[test]
-    fn the_class_reaches_every_volume_that_names_none() {
-        let classes = |backup: Value| {
-            let database = json!({"storage": "1Gi", "storageClassName": "fast", "backup": backup});
-            let spec = read(&database, &json!({}));
-            let children = crate::resolve::children(&MultigresCluster::new("c", spec));
-            let (etcd, shard) = (children.topo_server.unwrap().spec, &children.shards[0].spec);
-            let backups = &shard.backup.filesystem.as_ref().unwrap().volume_claim_template;
-            [&shard.pools[0].data_volume_claim_template, &etcd.data_volume_claim_template, backups].map(
-                |claim| {
-                    assert!(claim.resources.requests.storage.is_some() && !claim.access_modes.is_empty());
-                    claim.storage_class_name.clone().unwrap_or_default()
-                },
-            )
-        };
-        let claim = |claim: Value| json!({"filesystem": {"volumeClaimTemplate": claim}});
-        assert_eq!(classes(json!(null)), ["fast"; 3]);
-        assert_eq!(classes(json!({"filesystem": {"persistentVolumeName": "former"}})), ["fast"; 3]);
-        assert_eq!(classes(claim(json!({"storageClassName": "cheap"}))), ["fast", "fast", "cheap"]);
-        assert_eq!(classes(claim(json!({"accessModes": ["ReadWriteMany"]}))), ["fast", "fast", ""]);
+    /// Its `storageClassName`, which the volumes of etcd and backups get if they name none.
+    pub fn shared_class(&self) -> Option<&str> {
+        self.class_source()?.spec.storage_class_name.as_deref()
     }
 }

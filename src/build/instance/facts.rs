@@ -93,11 +93,15 @@ fn advice(shard: &MultiShard) -> Option<&'static str> {
 /// The Job of a restore checks the bucket itself.
 fn trial(shard: &MultiShard) -> Option<Trial> {
     let (spec, s3) = (&shard.spec, shard.spec.backup.s3.as_ref()?);
-    let moves_to = spec.former_repository(shard.status.as_ref()).map(|_| {
+    let former = spec.former_repository(shard.status.as_ref());
+    let may_be_same =
+        former.and_then(|former| former.s3.as_ref()).is_some_and(|former| former.has_same_path(s3));
+    let moves_to = former.map(|_| {
         let (endpoint, prefix) = (repository::endpoint(s3), spec.backup_prefix(s3));
         format!("{endpoint} {} {}/{prefix}/multigres", s3.region, s3.bucket)
     });
-    Some(Trial { is_new: is_new(shard), moves_to }).filter(|it| it.is_new || it.moves_to.is_some())
+    Some(Trial { is_new: is_new(shard), moves_to, may_be_same })
+        .filter(|it| it.is_new || it.moves_to.is_some())
 }
 
 /// A pooler of Multigres v0.1.0 refuses each promotion without a synchronous standby. So the agent promotes a single instance.

@@ -6,7 +6,11 @@ use std::process::ExitCode;
 use kube::Resource;
 use kube::api::GetParams;
 use kube::core::Request;
-use multigres_crds::v1alpha1::{MultigresCluster, MultigresClusterSpec};
+use multigres_crds::defaults::TABLE_GROUP;
+use multigres_crds::resolve::table_groups;
+use multigres_crds::v1alpha1::{
+    Container, DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec, ShortPool,
+};
 use serde_json::{Value, json};
 
 use super::session::Session;
@@ -34,7 +38,16 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
 
 /// The manifest of a stored cluster, in which no database is short.
 fn long_form(stored: &Value) -> serde_json::Result<Value> {
-    let spec = json!(serde_json::from_value::<MultigresClusterSpec>(stored["spec"].clone())?);
+    let read = serde_json::from_value::<MultigresClusterSpec>(stored["spec"].clone())?;
+    let mut spec = json!(read);
+    for (index, database) in read.databases.iter().flat_map(|databases| &databases.templates).enumerate() {
+        if database.spec.is_short() {
+            json_patch::merge(
+                &mut spec["databases"]["templates"][index]["spec"],
+                &with_pools(&database.spec),
+            );
+        }
+    }
     let mut metadata = stored["metadata"].as_object().cloned().unwrap_or_default();
     metadata.retain(|field, _| ["name", "namespace", "labels", "annotations"].contains(&field.as_str()));
     if let Some(Value::Object(annotations)) = metadata.get_mut("annotations") {
@@ -44,6 +57,44 @@ fn long_form(stored: &Value) -> serde_json::Result<Value> {
     Ok(
         json!({"apiVersion": stored["apiVersion"], "kind": stored["kind"], "metadata": metadata, "spec": spec}),
     )
+}
+
+/// The merge patch that replaces the fields beside `instances` by pools. Only a table group can have read replicas.
+fn with_pools(database: &DatabaseTemplateSpec) -> Value {
+    let mut patch: Value = database.short_fields().map(|field| (field, Value::Null)).collect();
+    let pools = table_groups(database).into_iter().flat_map(|group| group.pools).map(|pool| {
+        let mut written = json!(ShortPool {
+            replicas: pool.fields.replicas,
+            data_volume_claim_template: pool.claim().cloned(),
+            postgres: database
+                .resources
+                .clone()
+                .map(|resources| Container { image: None, resources: Some(resources) }),
+            placement: database.placement.clone(),
+            pod_labels: database.pod_labels.clone(),
+            pod_annotations: database.pod_annotations.clone(),
+            service_account_name: database.service_account_name.clone(),
+            ..ShortPool::default()
+        });
+        if !database.has_read_replicas() {
+            let role = if pool.is_primary() { "primary" } else { "replica" };
+            return json!({"cell": pool.cell, role: written});
+        }
+        json_patch::merge(&mut written, &json!({"name": pool.name, "type": pool.type_, "cell": pool.cell}));
+        written
+    });
+    let pools: Value = pools.collect();
+    if database.has_read_replicas() {
+        patch["tableGroups"] =
+            json!([{"name": TABLE_GROUP, "partitioning": {"shards": 1}, "shardTemplate": {"pools": pools}}]);
+    } else {
+        patch["pools"] = pools;
+    }
+    patch["primaryPreference"] = json!(database.preference());
+    if database.policy().is_single() {
+        patch["durabilityPolicy"] = json!(database.policy());
+    }
+    patch
 }
 
 #[cfg(test)]

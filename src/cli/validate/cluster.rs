@@ -3,7 +3,7 @@
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_webhooks::document::schema::Strictness;
-use multigres_webhooks::fast::json;
+use multigres_webhooks::json;
 use multigres_webhooks::knowledge::lookup::{Known, Lookup};
 use multigres_webhooks::report::{Cause, Report, Warning};
 use multigres_webhooks::rules::is_too_large;

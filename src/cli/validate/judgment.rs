@@ -95,6 +95,13 @@ impl Judgment {
         }
     }
 
+    /// The result for a document, without its check.
+    pub fn reported(document: &Document, Report { errors, warnings }: Report) -> Self {
+        let errors = errors.into_iter().map(|cause| problem(cause, document)).collect();
+        let warnings = warnings.into_iter().map(|warning| located(warning, document)).collect();
+        Self::new(&document.file, &document.object, errors, warnings)
+    }
+
     /// The result for a file that cannot be used.
     pub fn unusable(Unusable { file, message, span, .. }: &Unusable) -> Self {
         let (message, span) = (message.clone(), span.clone());
@@ -196,34 +203,7 @@ pub fn skipped(document: &Document) -> Option<Judgment> {
     Some(Judgment::new(file, object, Vec::new(), vec![warning]))
 }
 
-/// The clusters with deletion protection that were removed. This can only be known if both inputs are versions of the
-/// same directory, which is assumed if two files have the same relative path.
-pub fn deleted<'d>(new: &'d [Document], old: &'d [Document]) -> impl Iterator<Item = Judgment> + 'd {
-    let is_at_place = |old: &Document| new.iter().any(|new| new.file.is_at_place_of(&old.file));
-    let known: &[Document] = if old.iter().any(is_at_place) { old } else { &[] };
-    let is_gone = |old: &&Document| {
-        let is_protected = old.object["spec"]["deletionProtection"] == true && old.file.within.is_some();
-        is_protected && is_cluster(old) && !new.iter().any(|new| is_same(new, old))
-    };
-    known.iter().filter(is_gone).map(|old| {
-        let field = "spec.deletionProtection";
-        let cause = Cause {
-            rule: Some(rules::PROTECTED),
-            ..Cause::new(
-                Reason::Forbidden,
-                field,
-                "is true, but the cluster was removed: set it to false in an earlier change",
-            )
-        };
-        Judgment::new(&old.file, &old.object, vec![problem(cause, old)], Vec::new())
-    })
-}
-
-fn is_cluster(document: &Document) -> bool {
-    document.is_of_api() && document.object["kind"] == Kind::Cluster.as_str()
-}
-
-fn is_same(one: &Document, another: &Document) -> bool {
+pub fn is_same(one: &Document, another: &Document) -> bool {
     let identity = identity(&one.object);
     one.is_of_api()
         && another.is_of_api()

@@ -10,7 +10,7 @@ use multigres_crds::names::is_dns_label;
 use multigres_webhooks::document::object::Object;
 use multigres_webhooks::document::path::FieldPath;
 use multigres_webhooks::document::schema::UNKNOWN_FIELD;
-use multigres_webhooks::fast::json;
+use multigres_webhooks::json;
 use multigres_webhooks::report::{Cause, Reason, Report, Warning, quote};
 use multigres_webhooks::rules::child_protection;
 use multigres_webhooks::syntax::is_key;

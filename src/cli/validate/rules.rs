@@ -16,6 +16,8 @@ pub const EXPORTED: &str = "Exported";
 pub const NULL: &str = "Null";
 /// A manifest with the wrong API group.
 pub const SKIPPED: &str = "Skipped";
+/// A cluster that only the old manifests have.
+pub const REMOVED: &str = "Removed";
 /// Removal of a cluster with deletion protection.
 pub const PROTECTED: &str = "U12";
 
@@ -30,6 +32,7 @@ pub fn summary(id: &str) -> &'static str {
         REPEATED => "A file has each object once.",
         EXPORTED => "A manifest must not contain metadata that the API server sets.",
         NULL => "A field without a value is absent.",
+        REMOVED => "A cluster keeps its name and its namespace, or it loses its data.",
         SKIPPED => "A manifest of a kind of this API has the API's group.",
         _ => "A manifest matches the schema of its kind.",
     }

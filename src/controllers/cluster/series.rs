@@ -54,9 +54,9 @@ enum Harm {
 const LINES: [(Harm, &str, &str); 6] = [
     (Harm::Removal, "database \"b\" removed", ""),
     (Harm::VolumeLoss, "database \"b\" removed", "(Delete)"),
-    (Harm::Shrinking, "b/0-inf east-primary: 4 → 3", ""),
-    (Harm::ScaledLoss, "b/0-inf east-primary: 4 → 3", "(Delete)"),
-    (Harm::Restart, "b/0-inf:", "restart"),
+    (Harm::Shrinking, "b east-primary: 4 → 3", ""),
+    (Harm::ScaledLoss, "b east-primary: 4 → 3", "(Delete)"),
+    (Harm::Restart, "b:", "restart"),
     (Harm::Fence, "database \"b\": cutover", ""),
 ];
 

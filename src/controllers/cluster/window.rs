@@ -18,7 +18,6 @@ use multigres_crds::v1alpha1::{
     Rehearsal, RetentionPolicy, ShardPool, VolumeClaimTemplate,
 };
 use multigres_crds::{children_by, labels};
-use multigres_webhooks::judge::without_derived_names;
 use multigres_webhooks::knowledge::impact::{Severity, readable};
 
 use super::{Context, kept_parts};
@@ -65,10 +64,7 @@ fn disruptions(
 ) -> Vec<String> {
     let calculator = ImpactCalculator { environment: environment.clone() };
     let all = calculator.between(held.clone(), wanted.clone(), cluster).into_iter();
-    without_derived_names(
-        cluster,
-        readable(all.filter(|consequence| consequence.severity >= Severity::Disruptive)),
-    )
+    readable(all.filter(|consequence| consequence.severity >= Severity::Disruptive))
 }
 
 /// The decision of [`hold`]. `running` is the result of [`running`] for some desired children.

@@ -57,7 +57,7 @@ impl Lookup for Shared {
 fn a_database_that_leaves_shared_gateways_stops() {
     let (shared, separate) = (with(None, &["a", "b"]), with(Some("a"), &["a", "b"]));
     let expected = [
-        "b/0-inf: 3 pods restart at once (defaultDatabase): the database stops for about a minute",
+        "b: 3 pods restart at once (defaultDatabase): the database stops for about a minute",
         "database \"b\": clients must connect to the new host c-multigateway-b-east, as in its Secrets",
         "database \"b\": not reachable from outside of Kubernetes without its gateway.service.type",
         FORGET,

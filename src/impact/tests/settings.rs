@@ -2,8 +2,8 @@
 
 use super::*;
 
-const RELOADS: &str = "users_db/0-inf: reloaded without a restart";
-const RESTARTS: &str = "users_db/0-inf: 6 pods restart one at a time, primary last";
+const RELOADS: &str = "users_db: reloaded without a restart";
+const RESTARTS: &str = "users_db: 6 pods restart one at a time, primary last";
 const LOSS: &str = "database \"users_db\": logical slots will not follow the primary: cdc, other";
 
 #[test]

@@ -1,7 +1,7 @@
 //! A single instance, as the end-to-end tests run it.
 
 use multigres_webhooks::defaulting;
-use multigres_webhooks::fast::json;
+use multigres_webhooks::json;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Parameters of PostgreSQL: every instance has the values of the spec.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::time::Instant;
@@ -202,15 +202,28 @@ pub async fn knows_what_is_committed(cluster: &Cluster) -> anyhow::Result<()> {
     let pod = cluster.see().await?.standby().context("there is a standby")?;
     let version =
         cluster.local_sql(&pod, "copy (select current_setting('server_version_num')::int / 10000) to stdout");
-    let file = format!("webhooks/src/rules/parameters/{}.tsv", version.await?.trim());
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(&file);
-    let known = cluster.local_sql(&pod, KNOWN).await?;
-    if std::env::var_os("UPDATE").is_some() {
-        fs::write(&path, &known)?;
+    let major = version.await?.trim().to_owned();
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("webhooks/src/rules/parameters/servers.tsv");
+    let (known, committed) = (cluster.local_sql(&pod, KNOWN).await?, fs::read_to_string(&path)?);
+    let mut rows: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for (line, majors) in committed.lines().filter_map(|row| row.rsplit_once('\t')) {
+        rows.insert(line, majors.split(' ').filter(|other| *other != major).collect());
     }
-    let committed = fs::read_to_string(&path)?;
-    // A later minor version may have more parameters, which an older one refuses.
-    let unknown = committed.lines().find(|line| known.lines().all(|known| known != *line));
-    ensure!(unknown.is_none(), "{file} is not what the server knows: run with UPDATE=1; first: {unknown:?}");
+    for line in known.lines() {
+        rows.entry(line).or_default().insert(&major);
+    }
+    rows.retain(|_, majors| !majors.is_empty());
+    let rows: Vec<String> = rows
+        .into_iter()
+        .map(|(line, majors)| format!("{line}\t{}", Vec::from_iter(majors).join(" ")))
+        .collect();
+    if std::env::var_os("UPDATE").is_some() {
+        return Ok(fs::write(&path, rows.join("\n") + "\n")?);
+    }
+    let differing = rows.iter().zip(committed.lines()).find(|(row, line)| row != line);
+    ensure!(
+        differing.is_none() && rows.len() == committed.lines().count(),
+        "servers.tsv is not what PostgreSQL {major} knows: run with UPDATE=1; first: {differing:?}"
+    );
     Ok(())
 }

@@ -9,7 +9,7 @@ use crate::gitops::ask;
 use crate::installation::{Installation, Namespace, binary};
 use crate::samples::{SMALL, condition, converged};
 
-const RESTART: &str = "app/0-inf: 3 pods restart one at a time, primary last";
+const RESTART: &str = "app: 3 pods restart one at a time, primary last";
 
 fn manifest(namespace: &Namespace<'_>, changes: &Value, wal_buffers: &str) -> Value {
     let mut cluster: Value = serde_saphyr::from_str(SMALL).unwrap();

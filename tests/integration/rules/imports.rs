@@ -28,6 +28,26 @@ pub const CASES: &[Case] = &[
         |c| set(c, "importFrom", json!({"secretRef": {"name": "old"}, "cutover": true})),
         &[("Invalid", "spec.databases.templates[0].spec.importFrom.cutover", "needs the method Logical")],
     ),
+    (
+        "C42",
+        |c| {
+            set(
+                c,
+                "images",
+                json!({"postgres": "postgres:19.0", "pgctld": "example.com/pgctld:v0.1.0-2", "multiPooler": "example.com/multigres:v0.1.0-2"}),
+            );
+        },
+        &[],
+    ),
+    (
+        "C42",
+        |c| set(c, "images", json!({"postgres": "postgres:19.0"})),
+        &[(
+            "NotSupported",
+            "spec.databases.templates[0].spec.images.postgres",
+            "cannot back up PostgreSQL 19",
+        )],
+    ),
     ("C41", |c| c["spec"]["hibernated"] = json!(true), &[]),
     (
         "C41",

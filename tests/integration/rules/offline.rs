@@ -3,7 +3,7 @@
 use std::fs;
 
 use multigres_webhooks::defaulting;
-use multigres_webhooks::fast::json;
+use multigres_webhooks::json;
 use tempfile::TempDir;
 
 use super::*;

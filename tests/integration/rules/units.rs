@@ -64,20 +64,12 @@ pub const STORED: &[Case] = &[
 ];
 
 /// Warnings about updates of the cluster that [`store`] creates.
-pub const WARNED: &[Warned] = &[
-    (
-        "W23",
-        |c| c["spec"]["deletionProtection"] = json!(true),
-        "writes can reach the wrong database: the gateways are shared by \"short\", \"full\"",
-        |c| default_database(c, "short"),
-    ),
-    (
-        "W22",
-        |c| c["spec"]["databases"]["replaceLostInstances"] = json!(true),
-        "replaceLostInstances: the volume of an instance that cannot follow the primary is deleted and restored from a backup",
-        |c| c["spec"]["deletionProtection"] = json!(true),
-    ),
-];
+pub const WARNED: &[Warned] = &[(
+    "W23",
+    |c| c["spec"]["deletionProtection"] = json!(true),
+    "writes can reach the wrong database: the gateways are shared by \"short\", \"full\"",
+    |c| default_database(c, "short"),
+)];
 
 /// The valid cluster with a second table group, as an earlier operator stored it.
 pub fn stored() -> Value {
@@ -110,7 +102,7 @@ async fn the_rules_for_clusters_without_a_default_database_apply() {
         update(*warned).await.allowed().assert_warns(says);
         update(*silent).await.allowed().assert_silent(says);
     }
-    let stops = "full/0-inf: 3 pods restart at once (defaultDatabase): the database stops for about a minute";
+    let stops = "full: 3 pods restart at once (defaultDatabase): the database stops for about a minute";
     update(|c| default_database(c, "short")).await.allowed().assert_warns(stops);
     // Null does not keep a new cluster from getting the field.
     let mut new = sound_as("new");

@@ -152,7 +152,7 @@ pub const CASES: &[Stored] = &[
         ],
     ),
     (
-        |c| topology(c)["managedSpec"] = json!({"image": "quay.io/coreos/etcd:v3.5.17"}),
+        |c| topology(c)["managedSpec"] = json!({"image": "quay.io/coreos/etcd:v3.5.26"}),
         &[
             ("U15", |c| topology(c)["managedSpec"]["image"] = json!("quay.io/coreos/etcd:v3.6.6"), &[]),
             (

@@ -22,13 +22,6 @@ fn more_instances(cluster: &mut Value) {
     pool(cluster, 0)["replicas"] = json!(3);
 }
 
-/// Keeps only the first cell, and the `pools` form's pools there.
-fn one_cell(cluster: &mut Value) {
-    cluster["spec"]["cells"]["templates"].as_array_mut().unwrap().pop();
-    cluster["spec"]["databases"]["templates"].as_array_mut().unwrap().pop();
-    entries(cluster).as_array_mut().unwrap().pop();
-}
-
 fn backed_up(cluster: &mut Value) {
     let volume = volume(cluster).clone();
     cluster["spec"]["backup"] = json!({"filesystem": {"volumeClaimTemplate": volume}});

@@ -9,13 +9,13 @@ use super::{Admission, Phase, checked_documents, defaulted, documents, invalid};
 use crate::defaulting::{self, Defaults};
 use crate::document::object::{Metadata, Object};
 use crate::document::schema::Strictness;
-use crate::document::{Document, metadata_errors, valid_spec};
-use crate::fast::json::{self, Json};
+use crate::document::{Document, metadata_errors};
+use crate::json::{self, Json};
 use crate::judge::{self, anew};
 use crate::report::Report;
 use crate::rules::deletion_protection;
 use crate::verdict::{RuleGroup, Verdict};
-use crate::wire::review::{Operation, Request};
+use crate::wire::review::Request;
 
 /// Decides an update of a cluster from an earlier release as if its former values were stored already. So writing them is
 /// no change, and an update that comes first gets them too.
@@ -29,11 +29,6 @@ pub fn migrated(request: &Request<'_>, decide: impl Fn(&Request<'_>) -> Verdict)
 /// Adds defaults. Refuses only objects that the API server would refuse before it calls the validating webhook, in
 /// order to report all errors at once.
 pub fn mutate(request: &Request<'_>, admission: &Admission) -> Verdict {
-    if request.operation == Operation::Create
-        && let Some(spec) = request.object.and_then(valid_spec::<MultigresCluster>)
-    {
-        return defaulted(defaulting::cluster(spec, Json::NULL));
-    }
     let (new, old) = match documents::<MultigresCluster>(request) {
         Ok(documents) => documents,
         Err(cause) => return invalid(cause),

@@ -192,8 +192,8 @@ fn a_former_value_is_what_a_change_is_compared_with() {
     old["spec"]["databases"]["postgresql"] = json!({"parameters": {"jit": "off"}});
     // Without the former `sizing: None`, this would lower the limits of `Auto`.
     updated(&old, &edited(&old, "/spec/databases/postgresql/sizing", json!("None")));
-    let (_, warnings) = updated(&old, &edited(&old, "/spec/databases/replaceLostInstances", json!(true)));
-    assert!(warnings.contains("replaceLostInstances"), "{warnings}");
+    let (stored, _) = updated(&old, &edited(&old, "/spec/databases/replaceLostInstances", json!(true)));
+    assert_eq!(stored["spec"]["databases"]["postgresql"]["sizing"], "None");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::Defaults;
-use crate::fast::json::Json;
+use crate::json::Json;
 
 /// Enough bytes for nearly every pointer.
 const USUAL_POINTER: usize = 64;

@@ -6,7 +6,7 @@ use multigres_crds::resolve::{default_values, gibibytes, kept_full_backups, suit
 use multigres_crds::v1alpha1::BackupRetention;
 
 use super::{database_specs, full_pools, list, written};
-use crate::fast::json::Json;
+use crate::json::Json;
 
 /// Path of the field in the spec.
 pub const PATH: [&str; 2] = ["databases", "backupVolumeSize"];
@@ -54,7 +54,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::defaulting::cluster;
-    use crate::fast::json::Json;
+    use crate::json::Json;
     use crate::testing::{Edit, FULL, SHORT, edit, edited, parsed, small, volume};
 
     /// The size in the small cluster after the mutating webhook.

@@ -3,7 +3,7 @@
 use multigres_crds::defaults::TABLE_GROUP;
 
 use super::list;
-use crate::fast::json::Json;
+use crate::json::Json;
 
 /// Path of the field in the spec.
 pub const PATH: [&str; 2] = ["databases", "defaultDatabase"];
@@ -48,7 +48,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::defaulting::{Defaults, cluster};
-    use crate::fast::json::Json;
+    use crate::json::Json;
     use crate::testing::{parsed, with_databases};
 
     /// The default database after the mutating webhook.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::additions::Additions;
 use super::{database_specs, full_pools, list, written};
-use crate::fast::json::Json;
+use crate::json::Json;
 
 const PATH: [&str; 2] = ["databases", "onlyNeededComponents"];
 

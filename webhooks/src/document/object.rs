@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde::Deserialize;
 
-use crate::fast::json::Json;
+use crate::json::Json;
 use crate::report::{Cause, Reason};
 
 /// An object whose parts are not deserialized yet.

@@ -9,6 +9,9 @@ use std::fmt;
 
 use serde_json::Value;
 
+/// The field of a claim with its size.
+const SIZE: &str = "resources.requests.storage";
+
 /// A borrowed path, extended at each level.
 #[derive(Clone, Copy, Debug)]
 pub struct Path<'a> {
@@ -50,6 +53,21 @@ impl<'a> Path<'a> {
     /// Appends an item of a list, with a name that does not change if the item moves.
     pub const fn item<'b>(&'b self, index: usize, name: &'b str) -> Path<'b> {
         Path { parent: Some(self), step: StepOf::Item(index, name) }
+    }
+
+    /// True for the spec of a database in the short form, which stands for its pool, its claim and its container.
+    pub fn is_short(&self) -> bool {
+        self.step == StepOf::Field("spec") && matches!(self.parent, Some(Path { step: StepOf::Item(..), .. }))
+    }
+
+    /// True for a field of such a spec.
+    pub fn is_of_short(&self) -> bool {
+        self.parent.is_some_and(Self::is_short)
+    }
+
+    /// The size of the claim at this path.
+    pub fn size(&self) -> Path<'_> {
+        self.field(if self.is_short() { "storage" } else { SIZE })
     }
 
     /// True if the last step was appended to a path that ends with this field.
@@ -106,6 +124,17 @@ impl FieldPath {
     pub fn item(mut self, index: usize, name: impl Into<String>) -> Self {
         self.0.push(StepOf::Item(index, name.into()));
         self
+    }
+
+    /// See [`Path::is_short`].
+    pub fn is_short(&self) -> bool {
+        matches!(&self.0[..], [.., StepOf::Item(..), StepOf::Field(name)] if name == "spec")
+    }
+
+    /// See [`Path::size`].
+    #[must_use]
+    pub fn size(self) -> Self {
+        if self.is_short() { self.field("storage") } else { self.fields(SIZE) }
     }
 
     /// The path without its last step.

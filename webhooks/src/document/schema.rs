@@ -1,7 +1,4 @@
-//! Checks objects against the schemas of the CRDs.
-//!
-//! Each schema has two readers. [`schema_check`] only decides if an object is valid, which is fast. For an invalid
-//! object, [`violations`] finds the reasons, with the same texts as the API server.
+//! Checks objects against the schemas of the CRDs, with the same texts as the API server.
 
 mod hints;
 pub(crate) mod normalize;
@@ -15,17 +12,15 @@ use jsonschema::Validator;
 use multigres_crds::kind::{HasKind, Kind};
 use multigres_crds::v1alpha1::VERSION;
 use multigres_crds::{GROUP, with_type};
-use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::document::path::FieldPath;
 use crate::document::schema::openapi::{OpenApi, is_date_time};
-use crate::fast::json::Json;
-use crate::fast::schema_check;
-use crate::fast::schema_node::SchemaNode;
+use crate::json::Json;
 use crate::lazy::{self, Lazy};
 use crate::report::Cause;
 
+pub use hints::odd_space;
 pub use openapi::Strictness;
 pub(crate) use violations::step;
 pub use violations::{UNKNOWN_FIELD, Violation, ViolationOrigin};
@@ -35,7 +30,6 @@ pub use violations::{UNKNOWN_FIELD, Violation, ViolationOrigin};
 pub struct Schema {
     kind: Kind,
     root: OpenApi,
-    node: SchemaNode,
     server: OnceLock<Option<Validator>>,
     offline: OnceLock<Option<Validator>>,
 }
@@ -51,23 +45,12 @@ impl Schema {
 
     fn defined(kind: Kind) -> Option<Self> {
         let root = serde_json::from_value(definition(kind)?).ok()?;
-        Some(Self {
-            kind,
-            node: SchemaNode::of(&root),
-            root,
-            server: OnceLock::new(),
-            offline: OnceLock::new(),
-        })
+        Some(Self { kind, root, server: OnceLock::new(), offline: OnceLock::new() })
     }
 
     /// Compiles the validator that finds violations, before it is needed.
     pub(crate) fn warm(&self, strictness: Strictness) {
         self.validator(strictness);
-    }
-
-    /// Deserializes a value if it is valid.
-    pub fn read<'de, T: Deserialize<'de>>(&self, json: Json<'de>, strictness: Strictness) -> Option<T> {
-        schema_check::is_sound(&self.node, json, strictness).then(|| json.read().ok())?
     }
 
     /// The error for the first list that is too long.
@@ -79,7 +62,7 @@ impl Schema {
     pub fn violations(&self, object: &mut Value, strictness: Strictness) -> Vec<Violation> {
         normalize::normalize(&self.root, object);
         let mut violations = violations::of_lists(&self.root, object);
-        if let Some(validator) = self.validator(strictness) {
+        if let Some(validator) = self.validator(strictness).filter(|validator| !validator.is_valid(object)) {
             violations.extend(violations::of_values(validator, object));
         }
         for violation in violations.iter_mut().filter(|violation| violation.message == UNKNOWN_FIELD) {
@@ -253,12 +236,8 @@ fn translate(schema: &mut Value, strictness: Strictness, descriptions: Descripti
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-    use proptest::sample::Index;
-    use serde::de::IgnoredAny;
-
     use super::*;
-    use crate::testing::{parsed, sample, sharded_sample, small};
+    use crate::testing::{sample, sharded_sample, small};
 
     #[test]
     fn every_schema_compiles() {
@@ -270,7 +249,7 @@ mod tests {
         }
     }
 
-    /// Finds schema keywords that neither reader supports.
+    /// Finds schema keywords that admission does not support.
     #[test]
     fn schemas_use_only_supported_keywords() {
         const UNDERSTOOD: &[&str] = &[
@@ -304,20 +283,9 @@ mod tests {
                 };
                 let foreign = keywords.keys().find(|keyword| !UNDERSTOOD.contains(&keyword.as_str()));
                 assert_eq!(foreign, None, "{kind}");
-                let keys = schema.x_kubernetes_list_map_keys.iter().flatten().count();
-                assert!(keys <= 1 && (keys == 0 || schema.max_items.is_some_and(|max| max <= 50)), "{kind}");
+                assert!(schema.x_kubernetes_list_map_keys.iter().flatten().count() <= 1, "{kind}");
                 let format = schema.format.as_deref();
                 assert!(matches!(format, None | Some("int32" | "int64" | "date-time")), "{kind}: {format:?}");
-                assert!(schema.required.iter().flatten().count() <= 64, "{kind}");
-                let is_typed = match schema.type_.as_deref() {
-                    Some("object" | "array" | "string" | "integer" | "boolean") => true,
-                    Some(_) => false,
-                    None => {
-                        let of_any = schema.x_kubernetes_preserve_unknown_fields;
-                        schema.x_kubernetes_int_or_string.or(of_any) == Some(true)
-                    }
-                };
-                assert!(is_typed, "{kind}: {:?}", schema.type_);
             });
         }
     }
@@ -342,85 +310,7 @@ mod tests {
     fn the_samples_match_the_schema() {
         let schema = Schema::of(Kind::Cluster).unwrap();
         for mut object in [sample(), sharded_sample(), small()] {
-            assert!(schema.read::<IgnoredAny>(parsed(&object), Strictness::Offline).is_some());
             assert!(schema.violations(&mut object, Strictness::Offline).is_empty());
-        }
-    }
-
-    /// Changes an object at a random position.
-    fn mutate(object: &mut Value, steps: &[Index], with: &Value, rename: Option<&str>) {
-        let (Some((step, rest)), false) = (steps.split_first(), steps.is_empty()) else { return };
-        match object {
-            Value::Object(fields) if !fields.is_empty() => {
-                let name = fields.keys().nth(step.index(fields.len())).unwrap().clone();
-                if rest.is_empty() {
-                    let value = fields.remove(&name).unwrap();
-                    match rename {
-                        Some(new) => drop(fields.insert(new.to_owned(), value)),
-                        None => drop(fields.insert(name, with.clone())),
-                    }
-                } else {
-                    mutate(fields.get_mut(&name).unwrap(), rest, with, rename);
-                }
-            }
-            Value::Array(items) if !items.is_empty() => {
-                let index = step.index(items.len());
-                if rest.is_empty() {
-                    match rename {
-                        Some(_) => items.push(items[index].clone()),
-                        None => items[index] = with.clone(),
-                    }
-                } else {
-                    mutate(&mut items[index], rest, with, rename);
-                }
-            }
-            other => *other = with.clone(),
-        }
-    }
-
-    fn any_value() -> impl Strategy<Value = Value> {
-        prop_oneof![
-            Just(Value::Null),
-            any::<bool>().prop_map(Value::from),
-            (-3_i64..120).prop_map(Value::from),
-            any::<i64>().prop_map(Value::from),
-            (-4_i32..300).prop_map(|half| json!(f64::from(half) / 2.0)),
-            Just(json!("")),
-            Just(json!("2024-01-01T00:00:00Z")),
-            "[a-zA-Z0-9/-]{1,8}".prop_map(Value::from),
-            (0_usize..700).prop_map(|length| json!("é".repeat(length))),
-            Just(json!([])),
-            Just(json!({})),
-            Just(json!([{}])),
-            Just(json!({"name": "us-east-1"})),
-            Just(
-                json!({"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1}]}})
-            ),
-        ]
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig { cases: 1024, ..ProptestConfig::default() })]
-
-        /// The fast check and the library agree about every object.
-        #[test]
-        fn the_fast_check_agrees_with_the_schema_library(
-            base in prop_oneof![Just(sample()), Just(sharded_sample()), Just(small())],
-            changes in proptest::collection::vec(
-                (proptest::collection::vec(any::<Index>(), 1..9), any_value(), proptest::option::of("[a-zA-Z]{1,9}")),
-                0..4,
-            ),
-        ) {
-            let mut object = base;
-            for (steps, with, rename) in &changes {
-                mutate(&mut object, steps, with, rename.as_deref());
-            }
-            let schema = Schema::of(Kind::Cluster).unwrap();
-            for strictness in [Strictness::Server, Strictness::Offline] {
-                let accepted = schema.read::<IgnoredAny>(parsed(&object), strictness).is_some();
-                let violations = schema.violations(&mut object.clone(), strictness);
-                prop_assert_eq!(accepted, violations.is_empty(), "{:#?}\n{}", violations, object);
-            }
         }
     }
 }

@@ -1,13 +1,10 @@
-use multigres_crds::kind::{ChildKind, Kind};
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
-use multigres_crds::with_child_type;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::fast::json::Parsed;
-use crate::testing::reviews::{self, children};
-use crate::testing::{Edit, SHORT, decode, edit, edited, parsed, sample, sharded_sample, small};
+use crate::json::Parsed;
+use crate::testing::{Edit, SHORT, decode, edit, edited, parsed, sample, small};
 
 const CELLS: &str = "/spec/cells/templates";
 
@@ -22,24 +19,6 @@ fn causes(violations: Vec<Violation>) -> Vec<String> {
 fn violations(edits: &[Edit]) -> Vec<String> {
     let text = edited(small(), edits).to_string();
     causes(check_schema(&decode(&text), None).new)
-}
-
-/// A second pass would only cost time, so no other test would detect it.
-#[test]
-fn valid_objects_are_decoded_in_one_pass() {
-    for cluster in [sample(), sharded_sample(), small()] {
-        let json = parsed(&cluster);
-        let schema = Schema::of(Kind::Cluster).unwrap();
-        assert!(schema.read::<MultigresCluster>(json, Strictness::Server).is_some(), "{cluster}");
-        assert!(valid_spec::<MultigresCluster>(json).is_some(), "{cluster}");
-    }
-    for kind in ChildKind::ALL {
-        for child in children(kind, &reviews::cluster()) {
-            let (schema, json) = (Schema::of(Kind::Child(kind)).unwrap(), parsed(&child));
-            let is_read = with_child_type!(kind, K => schema.read::<K>(json, Strictness::Server).is_some());
-            assert!(is_read, "{child}");
-        }
-    }
 }
 
 /// The texts of Kubernetes 1.34, without the path.

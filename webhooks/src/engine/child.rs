@@ -64,7 +64,7 @@ pub(crate) trait ChildFields {
     fn each_pods<'a>(&'a self, visit: VisitPods<'_, 'a>);
 
     /// Calls `visit` with each block that is set, and its path, except blocks of pods and those that all kinds have.
-    fn each_field<'a>(&'a self, visit: Visit<'_, 'a>);
+    fn each_field(&self, visit: Visit<'_>);
 }
 
 macro_rules! child_spec {
@@ -107,7 +107,7 @@ impl<'a> Fields<'a> for ChildSpec<'a> {
         self.fields().each_pods(visit);
     }
 
-    fn each_field(&self, visit: Visit<'_, 'a>) {
+    fn each_field(&self, visit: Visit<'_>) {
         for (at, topology) in self.fields().topologies() {
             let path = Path::new(at);
             visit(&path.field("address"), Field::Address(&topology.address));

@@ -91,6 +91,8 @@ blocks! {
     resources: Resources(ResourceRequirements),
     /// A volume claim.
     claim: Claim(VolumeClaimTemplate),
+    /// The name of a StorageClass.
+    class: Class(str),
     /// Backups of a database.
     backup: Backup(Backup),
     /// A bucket with backups.
@@ -128,7 +130,7 @@ blocks! {
 }
 
 /// A callback for each block.
-pub(crate) type Visit<'v, 'a> = &'v mut dyn FnMut(&Path<'_>, Field<'a>);
+pub(crate) type Visit<'v> = &'v mut dyn FnMut(&Path<'_>, Field<'_>);
 /// A callback for each set of pods.
 pub(crate) type VisitPods<'v, 'a> = &'v mut dyn FnMut(&Path<'_>, Pods<'a>);
 
@@ -138,7 +140,7 @@ pub(crate) trait Fields<'a> {
     fn each_pods(&self, visit: VisitPods<'_, 'a>);
 
     /// Calls `visit` with each block that is set, and its path.
-    fn each_field(&self, visit: Visit<'_, 'a>);
+    fn each_field(&self, visit: Visit<'_>);
 }
 
 impl<'a> Fields<'a> for View<'a> {
@@ -157,8 +159,16 @@ impl<'a> Fields<'a> for View<'a> {
         self.each_written(|path, pool| visit(path, pool.pods));
     }
 
-    fn each_field(&self, visit: Visit<'_, 'a>) {
+    fn each_field(&self, visit: Visit<'_>) {
         let spec = self.spec();
+        // Etcd and the backups inherit this class, and are not blamed for it.
+        let shared = spec.shared_class();
+        let of_pools = visit;
+        let visit: Visit<'_> = &mut |path, field| {
+            if !matches!(field, Field::Class(class) if Some(class) == shared) {
+                of_pools(path, field);
+            }
+        };
         let topology = &spec.global_topo_server;
         let path = Path::new("spec.globalTopoServer");
         visit(&path.field("rootPath"), Field::RootPath(&topology.root_path));
@@ -191,13 +201,14 @@ impl<'a> Fields<'a> for View<'a> {
         backups(&Path::new("spec"), spec.backup.as_ref(), visit);
         cells(self, visit);
         databases(self, visit);
-        self.each_pods(&mut |path, pods| pod_fields(path, pods, visit));
+        pools(self, of_pools);
+        self.each_pods(&mut |path, pods| pod_fields(path, pods, of_pools));
     }
 }
 
 // Each of the following functions calls `visit` with the blocks of one part of an object.
 
-fn cells<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
+fn cells(view: &View<'_>, visit: Visit<'_>) {
     if let Some(image) = &view.spec().cells.multi_gateway_image {
         visit(&Path::new("spec.cells.multiGatewayImage"), Field::Image(image));
     }
@@ -230,9 +241,12 @@ fn cells<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
     });
 }
 
-fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
+fn databases(view: &View<'_>, visit: Visit<'_>) {
     let shared = view.spec().databases.as_ref().and_then(|databases| databases.images.as_ref());
     images(&Path::new("spec.databases.images"), shared, visit);
+    if let Some(class) = view.spec().databases.as_ref().and_then(|it| it.backup_storage_class_name.as_ref()) {
+        visit(&Path::new("spec.databases.backupStorageClassName"), Field::Class(class));
+    }
     view.each_database(|path, database| {
         visit(&path.field("name"), Field::DatabaseName(&database.template.name));
         database.each_group(path, |path, group| {
@@ -268,6 +282,16 @@ fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
         }
         contents(&Contents::of(database.template), &path, visit);
     });
+}
+
+fn pools(view: &View<'_>, visit: Visit<'_>) {
+    for database in &view.databases {
+        let first = database.groups.first().and_then(|group| group.pools.first());
+        let Some(pool) = first.filter(|pool| pool.is_short()) else { continue };
+        let template = database.path();
+        container(&template.field("spec"), None, pool.fields.postgres.resources, visit);
+        volume(&template.field("spec"), pool.claim(), visit);
+    }
     view.each_written(|path, pool| {
         let containers: [(&str, Option<&Container>); 3] = [
             ("postgres", pool.postgres),
@@ -283,7 +307,7 @@ fn databases<'a>(view: &View<'a>, visit: Visit<'_, 'a>) {
     });
 }
 
-fn images<'a>(path: &Path<'_>, images: Option<&'a DatabaseImages>, visit: Visit<'_, 'a>) {
+fn images(path: &Path<'_>, images: Option<&DatabaseImages>, visit: Visit<'_>) {
     let Some(images) = images else { return };
     for (field, image) in [
         ("postgres", &images.postgres),
@@ -298,15 +322,15 @@ fn images<'a>(path: &Path<'_>, images: Option<&'a DatabaseImages>, visit: Visit<
     }
 }
 
-pub(super) fn resolved_container<'a>(path: &Path<'_>, of: &'a ResolvedContainer, visit: Visit<'_, 'a>) {
+pub(super) fn resolved_container(path: &Path<'_>, of: &ResolvedContainer, visit: Visit<'_>) {
     container(path, Some(&of.image), Some(&of.resources), visit);
 }
 
-pub(super) fn container<'a>(
+pub(super) fn container(
     path: &Path<'_>,
-    image: Option<&'a String>,
-    resources: Option<&'a ResourceRequirements>,
-    visit: Visit<'_, 'a>,
+    image: Option<&String>,
+    resources: Option<&ResourceRequirements>,
+    visit: Visit<'_>,
 ) {
     if let Some(image) = image {
         visit(&path.field("image"), Field::Image(image));
@@ -316,25 +340,35 @@ pub(super) fn container<'a>(
     }
 }
 
-pub(super) fn claim<'a>(path: &Path<'_>, claim: Option<&'a VolumeClaimTemplate>, visit: Visit<'_, 'a>) {
-    if let Some(claim) = claim {
-        visit(&path.field("dataVolumeClaimTemplate"), Field::Claim(claim));
+pub(super) fn claim(path: &Path<'_>, claim: Option<&VolumeClaimTemplate>, visit: Visit<'_>) {
+    volume(&path.field("dataVolumeClaimTemplate"), claim, visit);
+}
+
+fn volume(path: &Path<'_>, claim: Option<&VolumeClaimTemplate>, visit: Visit<'_>) {
+    let Some(claim) = claim else { return };
+    visit(path, Field::Claim(claim));
+    class(path, claim, visit);
+}
+
+fn class(path: &Path<'_>, claim: &VolumeClaimTemplate, visit: Visit<'_>) {
+    if let Some(class) = &claim.storage_class_name {
+        visit(&path.field("storageClassName"), Field::Class(class));
     }
 }
 
-pub(super) fn backups<'a>(path: &Path<'_>, backup: Option<&'a Backup>, visit: Visit<'_, 'a>) {
+pub(super) fn backups(path: &Path<'_>, backup: Option<&Backup>, visit: Visit<'_>) {
     let Some(backup) = backup else { return };
     let path = path.field("backup");
     visit(&path, Field::Backup(backup));
     bucket(&path, backup.s3.as_ref(), visit);
-    if let Some(key) =
-        backup.filesystem.as_ref().and_then(|volume| volume.encryption_key_secret_ref.as_deref())
-    {
+    let Some(volume) = &backup.filesystem else { return };
+    class(&path.field("filesystem.volumeClaimTemplate"), &volume.volume_claim_template, visit);
+    if let Some(key) = volume.encryption_key_secret_ref.as_deref() {
         secret_key(&path.field("filesystem.encryptionKeySecretRef"), key, visit);
     }
 }
 
-pub(super) fn restore<'a>(path: &Path<'_>, from: Option<&'a RestoreFrom>, visit: Visit<'_, 'a>) {
+pub(super) fn restore(path: &Path<'_>, from: Option<&RestoreFrom>, visit: Visit<'_>) {
     let Some(from) = from else { return };
     let path = path.field("restoreFrom");
     visit(&path, Field::Restore(from));
@@ -349,13 +383,13 @@ pub(super) fn restore<'a>(path: &Path<'_>, from: Option<&'a RestoreFrom>, visit:
     }
 }
 
-pub(super) fn import<'a>(path: &Path<'_>, from: Option<&'a ImportFrom>, visit: Visit<'_, 'a>) {
+pub(super) fn import(path: &Path<'_>, from: Option<&ImportFrom>, visit: Visit<'_>) {
     if let Some(secret) = from.and_then(|from| from.secret_ref.as_ref()) {
         visit(&path.field("importFrom.secretRef.name"), Field::Name(&secret.name));
     }
 }
 
-fn bucket<'a>(path: &Path<'_>, s3: Option<&'a S3Backup>, visit: Visit<'_, 'a>) {
+fn bucket(path: &Path<'_>, s3: Option<&S3Backup>, visit: Visit<'_>) {
     let Some(s3) = s3 else { return };
     let path = path.field("s3");
     visit(&path, Field::Bucket(s3));
@@ -377,7 +411,7 @@ fn bucket<'a>(path: &Path<'_>, s3: Option<&'a S3Backup>, visit: Visit<'_, 'a>) {
     }
 }
 
-pub(super) fn pod_fields<'a>(path: &Path<'_>, pods: Pods<'a>, visit: Visit<'_, 'a>) {
+pub(super) fn pod_fields(path: &Path<'_>, pods: Pods<'_>, visit: Visit<'_>) {
     if !pods.labels.is_empty() {
         visit(&path.field("podLabels"), Field::Labels(pods.labels));
     }
@@ -390,27 +424,23 @@ pub(super) fn pod_fields<'a>(path: &Path<'_>, pods: Pods<'a>, visit: Visit<'_, '
     }
 }
 
-pub(super) fn placement<'a>(path: &Path<'_>, placement: Option<&'a Placement>, visit: Visit<'_, 'a>) {
+pub(super) fn placement(path: &Path<'_>, placement: Option<&Placement>, visit: Visit<'_>) {
     if let Some(placement) = placement {
         visit(&path.field("placement"), Field::Placement(placement));
     }
 }
 
-pub(super) fn gateway_service<'a>(path: &Path<'_>, service: &'a GatewayService, visit: Visit<'_, 'a>) {
+pub(super) fn gateway_service(path: &Path<'_>, service: &GatewayService, visit: Visit<'_>) {
     visit(path, Field::Service(service));
     service_fields(path, service, visit);
 }
 
-fn service_fields<'a>(path: &Path<'_>, service: &'a GatewayService, visit: Visit<'_, 'a>) {
+fn service_fields(path: &Path<'_>, service: &GatewayService, visit: Visit<'_>) {
     visit(&path.field("annotations"), Field::Annotations(&service.annotations));
     visit(&path.field("loadBalancerSourceRanges"), Field::Ranges(&service.load_balancer_source_ranges));
 }
 
-pub(super) fn primary_service<'a>(
-    path: &Path<'_>,
-    service: Option<&'a PrimaryService>,
-    visit: Visit<'_, 'a>,
-) {
+pub(super) fn primary_service(path: &Path<'_>, service: Option<&PrimaryService>, visit: Visit<'_>) {
     let Some(service) = service else { return };
     let path = path.field("primaryService");
     visit(&path, Field::PrimaryService(service));
@@ -418,20 +448,20 @@ pub(super) fn primary_service<'a>(
     visit(&path.field("loadBalancerSourceRanges"), Field::Ranges(&service.load_balancer_source_ranges));
 }
 
-pub(super) fn unit<'a>(path: &Path<'_>, unit: Option<&'a Unit>, visit: Visit<'_, 'a>) {
+pub(super) fn unit(path: &Path<'_>, unit: Option<&Unit>, visit: Visit<'_>) {
     if let Some(unit) = unit {
         visit(&path.field("unit.database"), Field::DatabaseName(&unit.database));
         visit(&path.field("unit.tableGroup"), Field::TableGroupName(&unit.table_group));
     }
 }
 
-pub(super) fn gateway_tls<'a>(path: &Path<'_>, tls: Option<&'a GatewayTls>, visit: Visit<'_, 'a>) {
+pub(super) fn gateway_tls(path: &Path<'_>, tls: Option<&GatewayTls>, visit: Visit<'_>) {
     if let Some(tls) = tls {
         visit(&path.field("tls.secretRef.name"), Field::Name(&tls.secret_ref.name));
     }
 }
 
-pub(super) fn topology_tls<'a>(path: &Path<'_>, tls: Option<&'a TopologyTls>, visit: Visit<'_, 'a>) {
+pub(super) fn topology_tls(path: &Path<'_>, tls: Option<&TopologyTls>, visit: Visit<'_>) {
     let Some(tls) = tls else { return };
     for (field, secret) in [
         ("tls.caSecretRef.name", &tls.ca_secret_ref),
@@ -443,7 +473,7 @@ pub(super) fn topology_tls<'a>(path: &Path<'_>, tls: Option<&'a TopologyTls>, vi
     }
 }
 
-pub(super) fn pull_secrets<'a>(path: &Path<'_>, secrets: &'a [LocalObjectReference], visit: Visit<'_, 'a>) {
+pub(super) fn pull_secrets(path: &Path<'_>, secrets: &[LocalObjectReference], visit: Visit<'_>) {
     let list = path.field("imagePullSecrets");
     visit(&list, Field::PullSecrets(secrets));
     for (index, secret) in secrets.iter().enumerate() {
@@ -451,13 +481,13 @@ pub(super) fn pull_secrets<'a>(path: &Path<'_>, secrets: &'a [LocalObjectReferen
     }
 }
 
-pub(super) fn clients<'a>(path: &Path<'_>, policy: Option<&'a NetworkPolicySettings>, visit: Visit<'_, 'a>) {
+pub(super) fn clients(path: &Path<'_>, policy: Option<&NetworkPolicySettings>, visit: Visit<'_>) {
     if let Some(policy) = policy {
         visit(&path.field("networkPolicy.clients"), Field::Peers(&policy.clients));
     }
 }
 
-fn observability<'a>(path: &Path<'_>, settings: Option<&'a Observability>, visit: Visit<'_, 'a>) {
+fn observability(path: &Path<'_>, settings: Option<&Observability>, visit: Visit<'_>) {
     let Some(settings) = settings else { return };
     let path = path.field("observability");
     visit(&path.field("clients"), Field::Peers(&settings.clients));
@@ -470,17 +500,13 @@ fn observability<'a>(path: &Path<'_>, settings: Option<&'a Observability>, visit
     }
 }
 
-pub(super) fn pod_observability<'a>(
-    path: &Path<'_>,
-    settings: Option<&'a PodObservability>,
-    visit: Visit<'_, 'a>,
-) {
+pub(super) fn pod_observability(path: &Path<'_>, settings: Option<&PodObservability>, visit: Visit<'_>) {
     if let Some(settings) = settings {
         visit(&path.field("observability.clients"), Field::Peers(&settings.clients));
     }
 }
 
-pub(super) fn contents<'a>(of: &Contents<'a>, spec: &Path<'_>, visit: Visit<'_, 'a>) {
+pub(super) fn contents(of: &Contents<'_>, spec: &Path<'_>, visit: Visit<'_>) {
     metadata(spec, of.secret, visit);
     of.each_further(spec, |path, further| visit(&path.field("name"), Field::DatabaseName(&further.name)));
     of.each_role(spec, |path, role, _| {
@@ -491,14 +517,14 @@ pub(super) fn contents<'a>(of: &Contents<'a>, spec: &Path<'_>, visit: Visit<'_, 
     });
 }
 
-fn metadata<'a>(parent: &Path<'_>, secret: Option<&'a SecretMetadata>, visit: Visit<'_, 'a>) {
+fn metadata(parent: &Path<'_>, secret: Option<&SecretMetadata>, visit: Visit<'_>) {
     if let Some(secret) = secret {
         visit(&parent.field("connectionSecret.labels"), Field::Labels(&secret.labels));
         visit(&parent.field("connectionSecret.annotations"), Field::Annotations(&secret.annotations));
     }
 }
 
-pub(super) fn secret_key<'a>(path: &Path<'_>, secret: &'a SecretKeyReference, visit: Visit<'_, 'a>) {
+pub(super) fn secret_key(path: &Path<'_>, secret: &SecretKeyReference, visit: Visit<'_>) {
     visit(&path.field("name"), Field::Name(&secret.name));
     visit(&path.field("key"), Field::SecretKey(&secret.key));
 }

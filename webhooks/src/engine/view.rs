@@ -13,11 +13,11 @@ use multigres_crds::resolve::{
 };
 use multigres_crds::v1alpha1::{
     CellTemplate, DatabaseTemplate, DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec, Pool,
-    ShortPool, TableGroup, Truth, VolumeClaimTemplate,
+    PoolType, ShortPool, TableGroup, Truth, VolumeClaimTemplate,
 };
 
 use crate::document::path::{FieldPath, Path, PathSet};
-use crate::engine::pods::{WrittenPool, shard_containers};
+use crate::engine::pods::{WrittenPool, pods, shard_containers};
 use crate::knowledge::footprint::Footprint;
 
 /// Path of the cells' templates.
@@ -208,13 +208,25 @@ impl<'a> View<'a> {
         self.groups().flat_map(|(database, group)| group.pools.iter().map(move |pool| (database, pool)))
     }
 
-    /// Calls `f` with the written fields of each pool, in either form.
+    /// Calls `f` with the written fields of each pool, in any form.
     pub(crate) fn each_written(&self, mut f: impl FnMut(&Path<'_>, WrittenPool<'a>)) {
         self.each_database(|path, database| {
             let exporter = database.template.spec.postgres_exporter.as_ref();
             let containers =
                 shard_containers(exporter.is_some_and(|exporter| exporter.enabled == Some(true)));
             let spec = path.field("spec");
+            if database.template.spec.is_short() {
+                return f(
+                    &spec,
+                    WrittenPool {
+                        pods: pods!(database.template.spec, containers),
+                        claim: None,
+                        postgres: None,
+                        multi_pooler: None,
+                        multipooler: None,
+                    },
+                );
+            }
             let list = spec.field("pools");
             for (index, entry) in database.template.spec.pools.iter().enumerate() {
                 let path = list.item(index, &entry.cell);
@@ -239,8 +251,14 @@ impl<'a> View<'a> {
             || match pool.origin {
                 Origin::Pool { group, pool } if written(group, pool).is_some() => true,
                 Origin::Pool { .. } => knows("name") && knows("type") && knows("cell"),
-                Origin::Primary { .. } | Origin::Replica { .. } => knows("cell"),
+                _ => self.knows(database.cell_path(pool)),
             }
+    }
+
+    /// True if all fields are known that give a database its pools.
+    pub(crate) fn knows_pools(&self, database: &Database<'_>) -> bool {
+        let fields = ["spec.pools", "spec.tableGroups", "spec.instances", "spec.readReplicas", "spec.cells"];
+        fields.iter().all(|field| self.knows(&database.path().field(field)))
     }
 
     /// Names of the databases.
@@ -294,7 +312,7 @@ impl<'a> Database<'a> {
         DATABASES.item(self.index, &self.template.name)
     }
 
-    /// Path of the name of a table group. In the `pools` form, that of the database.
+    /// Path of the name of a table group. Without `tableGroups`, that of the database.
     pub(crate) fn group_path(&self, group: &TableGroupSource<'_>) -> FieldPath {
         let template = FieldPath::from(&self.path());
         match group.index {
@@ -303,14 +321,62 @@ impl<'a> Database<'a> {
         }
     }
 
-    /// Path of a pool. Allocates, so rules should call this only for findings and for unknown values.
+    /// Path of a pool, or of the spec in the short form. Allocates, so rules should call this only for findings and for unknown values.
     pub(crate) fn pool_path(&self, pool: &PoolSource<'_>) -> FieldPath {
         let entry = self.entry_path(pool);
         match pool.origin {
             Origin::Primary { .. } => entry.field("primary"),
             Origin::Replica { .. } => entry.field("replica"),
-            Origin::Pool { .. } => entry,
+            Origin::Pool { .. } | Origin::Short { .. } => entry,
         }
+    }
+
+    /// Path of the list with the pools of a table group, or of the number that stands for it.
+    pub(crate) fn pools_path(&self, group: &TableGroupSource<'_>) -> FieldPath {
+        let spec = FieldPath::from(&self.path()).field("spec");
+        match group.index {
+            Some(index) => spec.field("tableGroups").item(index, group.name).fields("shardTemplate.pools"),
+            None => spec.field(if self.template.spec.is_short() { "instances" } else { "pools" }),
+        }
+    }
+
+    /// Path of the durability policy, or of the number that implies it.
+    pub(crate) fn policy_path(&self) -> FieldPath {
+        let spec = &self.template.spec;
+        let is_implied = spec.is_short() && spec.durability_policy.is_none();
+        FieldPath::from(&self.path().field(if is_implied {
+            "spec.instances"
+        } else {
+            "spec.durabilityPolicy"
+        }))
+    }
+
+    /// Path of the number of a pool's instances.
+    pub(crate) fn count_path(&self, pool: &PoolSource<'_>) -> FieldPath {
+        self.pool_path(pool).field(match (pool.is_short(), pool.type_) {
+            (true, PoolType::ReadOnly) => "readReplicas",
+            (true, PoolType::Replica) => "instances",
+            (false, _) => "replicas",
+        })
+    }
+
+    /// Path of the cell of a pool.
+    pub(crate) fn cell_path(&self, pool: &PoolSource<'_>) -> FieldPath {
+        self.entry_path(pool).field(if pool.is_short() { "cells" } else { "cell" })
+    }
+
+    /// Path of the name of a pool, or of the cell from which it is derived.
+    pub(crate) fn name_path(&self, pool: &PoolSource<'_>) -> FieldPath {
+        match pool.origin {
+            Origin::Pool { .. } => self.entry_path(pool).field("name"),
+            _ => self.cell_path(pool),
+        }
+    }
+
+    /// Path of the data volume of a pool.
+    pub(crate) fn claim_path(&self, pool: &PoolSource<'_>) -> FieldPath {
+        let block = self.block_path(pool, |member| member.data_volume_claim_template.is_some());
+        if pool.is_short() { block } else { block.field("dataVolumeClaimTemplate") }
     }
 
     /// Path of the object that has the cell of a pool. In the `pools` form, this is the entry, and otherwise the pool
@@ -319,6 +385,7 @@ impl<'a> Database<'a> {
         let template = self.path();
         let spec = template.field("spec");
         match pool.origin {
+            Origin::Short { .. } => FieldPath::from(&spec),
             Origin::Primary { entry } | Origin::Replica { entry } => {
                 FieldPath::from(&spec.field("pools").item(entry, pool.cell))
             }

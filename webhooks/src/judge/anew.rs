@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{noise, wrapped};
 use crate::defaulting;
 use crate::document::Document;
-use crate::fast::json;
+use crate::json;
 use crate::report::{Warning, shorten};
 use crate::rules::manifests::W52;
 

@@ -19,7 +19,7 @@ use crate::document::schema::Strictness;
 use crate::engine::child::ChildObject;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::fast::json::{self, Json};
+use crate::json::{self, Json};
 use crate::knowledge::lookup::{Existing, Known};
 use crate::report::{Cause, Reason, display, quote};
 use crate::rules::child_protection::edits::{FieldStep, Steps, changed_fields};

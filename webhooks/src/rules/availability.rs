@@ -1,6 +1,5 @@
 //! Warnings about databases that get no primary, or that a single failure interrupts.
 
-use multigres_crds::defaults;
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{
     MAX_WAL_SENDERS, TableGroupSource, is_single, section_is_managed, topology_is_managed,
@@ -86,11 +85,7 @@ fn few_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 pub(super) fn each_known_group<'c>(
     cx: &'c ClusterContext<'c>,
 ) -> impl Iterator<Item = (&'c Database<'c>, &'c TableGroupSource<'c>)> {
-    cx.new.groups().filter(move |(database, _)| {
-        let template = database.path();
-        let spec = template.field("spec");
-        ["pools", "tableGroups"].iter().all(|form| cx.new.knows(&spec.field(form)))
-    })
+    cx.new.groups().filter(move |(database, _)| cx.new.knows_pools(database))
 }
 
 rule!(
@@ -112,20 +107,6 @@ fn single_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
 }
 
-rule!(
-    /// A cluster in a single cell fails with that cell.
-    W09 = cluster: single_cell
-);
-
-fn single_cell(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    // The instances of the default cell spread over all nodes.
-    if let [cell] = cx.new.spec().cells.templates.as_slice()
-        && (cell.name != defaults::CELL || cell.spec.placement.is_some())
-    {
-        report.warn(format!("only one cell: the cluster fails with cell {}", quote(&cell.name)));
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
@@ -137,14 +118,12 @@ mod tests {
 
     #[test]
     fn unsuitable_numbers_of_instances_cause_warnings() {
-        let few: &[&str] =
-            &["writes stop while one instance is down: only 2 can become primary in \"full/default\""];
+        let few: &[&str] = &["writes stop while one instance is down: only 2 can become primary in \"full\""];
         let replicas =
             |replicas: Value| edit(FULL, "/spec/tableGroups/0/shardTemplate/pools/0/replicas", replicas);
         create("W06", &[(vec![], few), (vec![replicas(json!(3))], &[]), (vec![replicas(json!("2"))], &[])]);
-        let many: &[&str] = &[
-            "\"full/default\" has 7 instances, but only 5 standbys can follow a primary: raise max_wal_senders",
-        ];
+        let many: &[&str] =
+            &["\"full\" has 7 instances, but only 5 standbys can follow a primary: raise max_wal_senders"];
         let fixed = || edit("/spec/databases", "/postgresql", json!({"sizing": "None"}));
         create(
             "W25",
@@ -202,7 +181,5 @@ mod tests {
                 (vec![replicas(1), edit(GLOBAL, "/external", json!({"address": "e:1"}))], &[]),
             ],
         );
-        let one = edit("/spec/cells/templates", "/1", json!(null));
-        create("W09", &[(vec![], &[]), (vec![one], &["only one cell: the cluster fails with cell \"a\""])]);
     }
 }

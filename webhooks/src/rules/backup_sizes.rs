@@ -3,7 +3,7 @@
 use multigres_crds::quantity::{Nanos, Quantity};
 use multigres_crds::resolve::{
     backup_limit, backup_schedules, backup_setting, configured_backup_location, gibibytes, has_backup_server,
-    is_single, kept_full_backups, suitable_size,
+    kept_full_backups, suitable_size,
 };
 use multigres_crds::v1alpha1::{BackupRetention, BackupSchedule, VolumeClaimTemplate};
 
@@ -29,8 +29,7 @@ pub(super) fn retention(view: &View<'_>, database: &Database<'_>) -> BackupReten
 }
 
 rule!(
-    /// Without a location for backups, each shard gets a volume of the default StorageClass, which its instances share unless it has a
-    /// server. A backup volume needs room for the backups that are kept, also when the data has reached its `growUpTo`.
+    /// Backups on a volume are lost with it. It needs room for those that are kept, also when the data has reached its `growUpTo`.
     W11 = cluster: backup_volumes
 );
 
@@ -39,18 +38,12 @@ fn backup_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     if !manages_databases(view) {
         return;
     }
-    let is_served = |database: &Database<'_>| has_backup_server(view.spec(), &database.template.spec);
-    if view.databases.iter().any(is_served) {
+    let is_on_one = |database: &Database<'_>| {
+        let spec = &database.template.spec;
+        has_backup_server(view.spec(), spec) || (has_default(view, database) && !spec.policy().is_single())
+    };
+    if view.databases.iter().any(is_on_one) {
         report.warn("backups are on one volume: its loss costs all earlier times, but no data of the instances; use backup.s3");
-    }
-    if view.databases.iter().any(|database| {
-        has_default(view, database) && !is_single(&database.template.spec) && !is_served(database)
-    }) && let Some(Quantity(size)) =
-        storage(view.default_backup_volume()).filter(|size| size.value().is_some())
-    {
-        report.warn(format!(
-            "no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass"
-        ));
     }
     let small: Vec<_> = view
         .databases
@@ -83,7 +76,7 @@ fn shortage(view: &View<'_>, database: &Database<'_>) -> Option<(Nanos, String)>
     let volume = view.backup_volume(&database.template.spec)?;
     let size = largest(volume)?;
     let pools = database.groups.iter().flat_map(|group| &group.pools);
-    let claims = pools.filter_map(|pool| pool.fields.data_volume_claim_template);
+    let claims = pools.filter_map(|pool| pool.claim());
     let claim = claims.max_by_key(|claim| largest(claim).and_then(Quantity::value))?;
     let data = largest(claim)?;
     let kept = kept_full_backups(schedules(view, database), retention(view, database));
@@ -135,11 +128,6 @@ mod tests {
     fn default_and_small_backup_volumes_cause_a_warning() {
         let unserved = || vec![edit("/spec/databases", "/backupServer", json!(false))];
         let fixed = edit("/spec/databases", "/backupVolumeFollowsData", json!(false));
-        let needs = |size: &str| {
-            format!(
-                "no spec.backup: each shard needs a {size} ReadWriteMany volume of the default StorageClass"
-            )
-        };
         let large = edit(SHORT, "/spec/pools/0/primary/dataVolumeClaimTemplate", volume("300Gi"));
         let for_data =
             "\"short\": 10Gi is too small for 7 full backups; set databases.backupVolumeSize to 800Gi";
@@ -152,8 +140,7 @@ mod tests {
             "W11",
             &[
                 (vec![], &[ON_ONE_VOLUME]),
-                (unserved(), &[&needs("10Gi")]),
-                ([unserved(), sized("27Gi")].concat(), &[&needs("27Gi")]),
+                ([unserved(), sized("27Gi")].concat(), &[ON_ONE_VOLUME]),
                 (vec![large, fixed], &[ON_ONE_VOLUME, for_data]),
                 (explicit("9Gi", 7), &[]),
                 (explicit("9Gi", 14), &[for_retention]),

@@ -69,7 +69,7 @@ fn one_place(path: &Path<'_>, backup: &Backup, report: &mut Reporter<'_>) {
 }
 
 rule!(
-    /// An endpoint does not name the bucket too, and a bucket without an endpoint is one of AWS.
+    /// An endpoint does not name the bucket too, a bucket without an endpoint is one of AWS, and any other has credentials.
     W40 = { bucket: doubtful_server }
 );
 
@@ -95,11 +95,9 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         }
         let (new, before) = (&database.template.spec, &before.template.spec);
         let spec = path.field("spec");
-        let policy = |policy: Option<DurabilityPolicy>| policy.unwrap_or_default().as_str();
-        let (is, was) = (policy(new.durability_policy), policy(before.durability_policy));
-        let written = spec.field("durabilityPolicy");
+        let (is, was, written) = (new.policy().as_str(), before.policy().as_str(), database.policy_path());
         let gets_standbys = is_single(before) && is == DurabilityPolicy::AtLeast2.as_str();
-        if is != was && old.knows(&written) && !gets_standbys && !stays_single(cx, &database.template.name) {
+        if is != was && old.knows(written.clone()) && !gets_standbys && !stays_single(cx, &database.template.name) {
             // In the short form, `instances` stands for the policy of a single instance.
             let message = if is_single(new) {
                 "several instances cannot become one; set it back, and restore the database to a new one".to_owned()
@@ -108,10 +106,10 @@ fn bootstrap_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                     "cannot be changed from {was} to {is}: Multigres reads it only when a shard is bootstrapped; set it back to {was}, and restore the database to a new one"
                 )
             };
-            report.error(&written, Reason::Forbidden, is, message);
+            report.error(written.clone(), Reason::Forbidden, is, message);
         }
         if gets_standbys && is_upgraded {
-            report.error(&written, Reason::Forbidden, is, format!("a single instance cannot get standbys {AFTER_UPGRADE}"));
+            report.error(written, Reason::Forbidden, is, format!("a single instance cannot get standbys {AFTER_UPGRADE}"));
         }
         let own = [new, before].iter().any(|spec| spec.backup.as_ref().is_some_and(Backup::has_location));
         let path = if own { FieldPath::from(&spec.field("backup")) } else { FieldPath::from(&BACKUP) };
@@ -144,7 +142,8 @@ fn backups_stay(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 
 /// Refuses another encryption in the same location. Returns true if the backups move.
 fn check_move(path: FieldPath, new: &Backup, old: &Backup, report: &mut Reporter<'_>) -> bool {
-    if Location(new) != Location(old) {
+    let buckets = new.s3.as_ref().zip(old.s3.as_ref()).filter(|(new, old)| new.has_same_path(old));
+    if Location(new) != Location(old) && buckets.is_none() {
         return true;
     }
     if new.encryption_key().is_some() != old.encryption_key().is_some() {
@@ -155,7 +154,7 @@ fn check_move(path: FieldPath, new: &Backup, old: &Backup, report: &mut Reporter
             "encryptionKeySecretRef must lead to the same key as before, or nothing is archived any more",
         );
     }
-    false
+    buckets.is_some_and(|(new, old)| new.server("") != old.server(""))
 }
 
 fn announce(moves: &[Move<'_>], report: &mut Reporter<'_>) {
@@ -163,7 +162,11 @@ fn announce(moves: &[Move<'_>], report: &mut Reporter<'_>) {
     let whose =
         |one: &Move<'_>, others: usize| format!("backups of {}{}", quote(one.database), and_more(others));
     let (backups, target) = (whose(first, moves.len() - 1), Location(first.new));
-    report.warn(format!("{backups} move to {target}, which must have none of them yet"));
+    if first.new.s3.as_ref().zip(first.old.s3.as_ref()).is_some_and(|(new, old)| new.has_same_path(old)) {
+        report.warn(format!("{backups} stay if {target} is the same store; otherwise, they move there"));
+    } else {
+        report.warn(format!("{backups} move to {target}, which must have none of them yet"));
+    }
     for (has_it, warning) in PROTECTIONS {
         let mut ending = moves.iter().filter(|one| has_it(one.old) && !has_it(one.new));
         if let Some(one) = ending.next() {

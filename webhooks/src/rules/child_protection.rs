@@ -24,7 +24,7 @@ use self::edits::{Steps, changed_fields};
 use self::source::FieldSource;
 use crate::document::object::{Metadata, Object};
 use crate::engine::rule::Guard;
-use crate::fast::json::Json;
+use crate::json::Json;
 use crate::knowledge::lookup::Lookup;
 use crate::report::{Cause, Reason};
 use crate::verdict::Denial;

@@ -21,7 +21,9 @@ fn other_release_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
 
 #[expect(clippy::needless_pass_by_value, reason = "the signature of the callback")]
 fn compare(path: FieldPath, was: PostgresImage<'_>, is: PostgresImage<'_>, report: &mut Reporter<'_>) {
-    if let Some((old, new)) = was.release().zip(is.release()).filter(|(old, new)| old != new) {
+    let (old, new) = (was.release(), is.release());
+    if old != new {
+        let [old, new] = [old, new].map(|release| release.unwrap_or("unknown"));
         let message = format!(
             "Debian {old} → {new} may sort text differently; the rollout then needs acceptCollationChange: true"
         );
@@ -48,7 +50,7 @@ mod tests {
                 (tag("17.6-bookworm"), tag("17.6-trixie"), &[warning]),
                 (tag("17.5"), tag("17.6"), &[warning]),
                 (tag("17.5"), tag("17.6-bookworm"), &[]),
-                (tag("17"), tag("17.6"), &[]),
+                (tag("17"), tag("17.6"), &[&warning.replace("bookworm", "unknown")]),
             ],
         );
     }

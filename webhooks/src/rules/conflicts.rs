@@ -4,7 +4,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use multigres_crds::resolve::{ObjectOrigin, TableGroupSource, backup_location, each_object};
+use multigres_crds::resolve::{ObjectOrigin, backup_location, each_object};
 use multigres_crds::v1alpha1::{Backup, DatabaseTemplate, StringMap};
 use multigres_crds::{labels, names};
 
@@ -13,7 +13,6 @@ use crate::engine::contents::Contents;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::engine::view::{CELLS, View};
-use crate::fast::distinct_names::has_distinct_names;
 use crate::knowledge::footprint::{Footprint, Neighbor, UsedBucket};
 use crate::knowledge::lookup::Known;
 use crate::report::{Reason, quote};
@@ -95,9 +94,6 @@ fn names_of_retained_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>)
 fn names_of_objects(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let mut others = neighbors(cx);
     others.retain(|other| cx.new.footprint().may_share_names(&other.footprint));
-    if others.is_empty() && has_distinct_names(&cx.new) {
-        return;
-    }
     let (mut made, mut told) = (HashMap::new(), HashSet::new());
     each_object(cx.new.cluster, &mut |source, kind, name| {
         let others = others.iter().find(|other| other.objects.has(kind, name)).map(|other| named(other));
@@ -204,16 +200,10 @@ fn place(view: &View<'_>, source: ObjectOrigin) -> (Vec<String>, FieldPath) {
     let mut names = vec!["database".to_owned(), database.template.name.clone()];
     names.extend(group.map(|group| group.name.to_owned()));
     names.extend(pool.map(|pool| pool.name.to_string()));
-    let template = database.path();
     let path = match (group, pool) {
-        (Some(group), Some(pool)) => {
-            database.entry_path(pool).field(if group.index.is_some() { "name" } else { "cell" })
-        }
-        (Some(TableGroupSource { index: Some(index), name, .. }), _) => {
-            let groups = template.field("spec.tableGroups");
-            FieldPath::from(&groups.item(*index, name).field("name"))
-        }
-        _ => FieldPath::from(&template.field("name")),
+        (_, Some(pool)) => database.name_path(pool),
+        (Some(group), None) => database.group_path(group),
+        (None, None) => FieldPath::from(&database.path().field("name")),
     };
     (names, path)
 }

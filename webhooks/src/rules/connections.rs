@@ -72,7 +72,7 @@ fn certificate_names(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             && database.groups.iter().any(|group| direct_tls(cluster, spec, group).is_some());
     });
     if is_shared && manages_databases(&cx.new) {
-        report.warn("direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45");
+        report.warn("direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc, or set tls of the database");
     }
 }
 
@@ -100,7 +100,7 @@ mod tests {
             ],
         );
         let of_gateway = || edit("/spec/cells/templates", "/0/spec", json!({"multiGateway": {"tls": tls()}}));
-        let shared = "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45";
+        let shared = "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc, or set tls of the database";
         create(
             "W45",
             &[(vec![of_gateway(), own(SHORT)], &[shared]), (vec![of_gateway(), own(SHORT), own(FULL)], &[])],

@@ -12,8 +12,11 @@ use crate::engine::view::{CELLS, View, etcd_path};
 use crate::report::{Reason, quote};
 use crate::rules::images::Reference;
 
+/// Minor versions, each with the first of its releases from which the next one can be reached.
+const BEFORE_NEXT: [(u32, u32); 2] = [(5, 26), (6, 11)];
+
 rule!(
-    /// etcd is upgraded by one minor version at a time, and not downgraded, since it cannot read the data of others.
+    /// etcd is upgraded by one minor version at a time, from a late release of the former one, and not downgraded, since it cannot read the data of others.
     U15 = cluster: next_version, child: next_version_of_child
 );
 
@@ -61,7 +64,7 @@ fn is_ready(old: &View<'_>) -> bool {
 
 fn compare(path: &Path<'_>, (was, is): (&str, &str), is_complete: bool, report: &mut Reporter<'_>) {
     let version = |image: &str| Reference::parse(image)?.etcd_version();
-    let Some(([old_major, old, _], [major, new, _])) = version(was).zip(version(is)) else { return };
+    let Some(([old_major, old, release], [major, new, _])) = version(was).zip(version(is)) else { return };
     if major != old_major {
         return;
     }
@@ -73,6 +76,12 @@ fn compare(path: &Path<'_>, (was, is): (&str, &str), is_complete: bool, report: 
     if new > next {
         refuse(format!(
             "skips a minor version, which etcd does not support; first use an image of {major}.{next}"
+        ));
+    } else if let Some((_, least)) =
+        BEFORE_NEXT.iter().find(|(minor, least)| *minor == old && release < *least && new == next)
+    {
+        refuse(format!(
+            "cannot join members of etcd {before}.{release}; first use an image of {before}.{least} or later"
         ));
     } else if new < old && is_complete {
         refuse(format!("does not start on the data of etcd {before}; keep an image of {before}"));
@@ -105,11 +114,14 @@ mod tests {
             "U15",
             &[
                 (etcd("v3.5.17"), etcd("v3.5.9"), &[]),
-                (etcd("v3.5.17"), etcd("v3.6.0"), &[]),
+                (etcd("v3.5.26"), etcd("v3.6.0"), &[]),
+                (etcd("v3.5.17"), etcd("v3.6.0"), refused),
+                (etcd("v3.6.6"), etcd("v3.7.0"), refused),
+                (etcd("v3.6.11"), etcd("v3.7.0"), &[]),
                 (etcd("v3.4.30"), etcd("v3.6.0"), refused),
                 (etcd("v3.6.0"), etcd("v3.5.17"), refused),
                 (etcd("v3.6.0"), etcd("latest"), &[]),
-                (of_cell("v3.5.17"), of_cell("v3.6.0"), &[]),
+                (of_cell("v3.5.26"), of_cell("v3.6.0"), &[]),
                 (of_cell("v3.6.0"), of_cell("v3.5.17"), of_cell_refused),
                 (of_cell("v3.4.30"), vec![cell_etcd(&json!({}))], of_cell_refused),
                 (vec![cell_etcd(&json!({}))], etcd("v3.5.17"), refused),

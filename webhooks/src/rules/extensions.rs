@@ -1,6 +1,8 @@
 //! Warns about extensions that will not be as the spec says. Their database serves nevertheless.
 
-use multigres_crds::resolve::written_parameter;
+use std::collections::BTreeSet;
+
+use multigres_crds::resolve::{PRELOADED, parameter_names, written_parameter};
 use multigres_crds::v1alpha1::{DatabaseTemplate, Extension};
 
 use crate::engine::findings::Reporter;
@@ -23,13 +25,19 @@ const NEED_PRELOADING: &str = "citus pg_cron pg_squeeze pg_stat_kcache pg_stat_m
     pg_wait_sampling pgaudit pglogical timescaledb vchord vectors";
 
 rule!(
-    /// An extension must be in the image, and some need their library preloaded. One that exists gets neither a lower version nor another schema.
+    /// An extension must be in the image, and some need their library preloaded, also for their parameters. One that exists gets neither a lower version nor another schema.
     W47 = cluster: doubtful_extensions
 );
 
 fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     for database in cx.new.databases.iter().filter(|_| manages_databases(&cx.new)) {
         let DatabaseTemplate { name, spec } = database.template;
+        let loaded = preloaded(cx.new.spec(), spec);
+        let libraries: BTreeSet<&str> = parameter_names(cx.new.spec(), spec).filter_map(library_of).collect();
+        for library in libraries.into_iter().filter(|library| !loaded.iter().any(|it| it == library)) {
+            let name = quote(name);
+            report.warn(format!("{name}: the parameters of {library} have no effect; add it to {PRELOADED}, with an image that has it"));
+        }
         for (further, extension) in spec.all_extensions() {
             let mut warn = |problem: &str| {
                 report.warn(format!(
@@ -44,7 +52,7 @@ fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             if let Some(problem) = absent {
                 warn(&problem);
             } else if NEED_PRELOADING.split(' ').any(|known| known == extension.name)
-                && !preloaded(cx.new.spec(), spec).contains(&extension.name)
+                && !loaded.contains(&extension.name)
             {
                 warn("is not preloaded; add it to shared_preload_libraries");
             } else if extension.name == "pg_cron"
@@ -75,11 +83,19 @@ fn doubtful_extensions(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
 }
 
+/// The library that must be preloaded for a parameter to have an effect.
+fn library_of(parameter: &str) -> Option<&'static str> {
+    let prefix = parameter.split_once('.')?.0.to_ascii_lowercase();
+    let mut libraries =
+        NEED_PRELOADING.split(' ').chain(["pg_failover_slots", "pg_partman_bgw", "pg_qualstats"]);
+    libraries.find(|library| *library == prefix || library.strip_prefix("pg_") == Some(&prefix))
+}
+
 /// The problem, if an image is known to lack an extension.
 fn absence(name: &str, image: PostgresImage<'_>) -> Option<String> {
     let is_included = match name {
         "pgvector" => return Some("is named \"vector\"; use that name, and an image that has it".to_owned()),
-        _ if !image.is_plain() => return None,
+        _ if image.further_libraries().is_none_or(|further| further.contains(&name)) => return None,
         "adminpack" | "old_snapshot" => image.major().is_none_or(|major| major < 17),
         "pg_logicalinspect" => image.major().is_none_or(|major| major >= 18),
         _ => INCLUDED.split(' ').any(|known| known == name),
@@ -106,12 +122,12 @@ mod tests {
     fn an_extension_needs_its_files_and_its_library() {
         let named = |name: &str| edit(SHORT, "/spec/extensions", json!([{"name": name}]));
         let own_image = || edit(SHORT, "/spec/images", json!({"postgres": "pgvector/pgvector:pg17"}));
-        let library = json!({"parameters": {"shared_preload_libraries": "auto_explain, pg_stat_statements"}});
+        let library = json!({"parameters": {"shared_preload_libraries": "auto_explain, timescaledb"}});
         let [misspelled, absent, project, unloaded] = [
             "\"uuid_ossp\" is not in the image; did you mean \"uuid-ossp\"?",
             "\"vector\" is not in the image; use an image that has it",
             "\"pgvector\" is named \"vector\"; use that name, and an image that has it",
-            "\"pg_stat_statements\" is not preloaded; add it to shared_preload_libraries",
+            "\"timescaledb\" is not preloaded; add it to shared_preload_libraries",
         ]
         .map(|problem| format!("\"short\": extension {problem}"));
         create(
@@ -122,8 +138,9 @@ mod tests {
                 (vec![named("vector")], &[&absent]),
                 (vec![named("vector"), own_image()], &[]),
                 (vec![named("pgvector"), own_image()], &[&project]),
-                (vec![named("pg_stat_statements")], &[&unloaded]),
-                (vec![named("pg_stat_statements"), edit(SHORT, "/spec/postgresql", library)], &[]),
+                (vec![named("pg_stat_statements")], &[]),
+                (vec![named("timescaledb"), own_image()], &[&unloaded]),
+                (vec![named("timescaledb"), own_image(), edit(SHORT, "/spec/postgresql", library)], &[]),
             ],
         );
     }

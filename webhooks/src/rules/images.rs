@@ -20,7 +20,7 @@ pub(super) use program::Program;
 pub(crate) use reference::Reference;
 
 /// The supported major versions of PostgreSQL.
-const POSTGRES_MAJORS: RangeInclusive<u32> = 15..=18;
+const POSTGRES_MAJORS: RangeInclusive<u32> = 15..=19;
 
 rule!(
     /// An image is a reference that container runtimes accept.
@@ -52,7 +52,9 @@ rule!(
 
 fn floating_tag(path: &Path<'_>, image: &str, report: &mut Reporter<'_>) {
     let reference = Reference::split(image);
-    if reference.is_floating() && reference.is_legal() {
+    if (reference.is_floating() || PostgresImage::named(image).follows_minor_versions())
+        && reference.is_legal()
+    {
         report.warn_once(path, format!("image {} has no fixed version; pin one", quote(image)));
     }
 }
@@ -286,7 +288,7 @@ mod tests {
                 (vec![edit("", "/spec/databases/images", json!({"postgres": "postgres:17.1"}))], &[]),
                 (
                     vec![edit("", "/spec/databases/images", json!({"postgres": "postgres:14.9"}))],
-                    &["image \"postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 18 (\"short\")"],
+                    &["image \"postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 19 (\"short\")"],
                 ),
                 (etcd("quay.io/coreos/etcd:v3.5.17"), &[]),
                 (

@@ -56,7 +56,7 @@ fn shards_stay(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                     let path = groups.item(index, group.name);
                     report.error(&path.field("partitioning.shards"), Reason::Invalid, group.shards, message);
                 }
-                None => report.error(&spec.field("pools"), Reason::Invalid, group.shards, message),
+                None => report.error(database.pools_path(group), Reason::Invalid, group.shards, message),
             }
         }
     });

@@ -7,6 +7,7 @@ mod annotations;
 mod apart;
 mod claims;
 pub(super) mod moves;
+pub(super) mod neighbors;
 mod nodes;
 mod peers;
 mod placement;
@@ -45,6 +46,7 @@ rule!(
         peers: peers::check,
         interval: check_interval,
         claim: claims::check,
+        class: claims::class,
         backup: claims::of_backup,
     },
     cluster: of_cluster,
@@ -57,8 +59,6 @@ fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     nodes::of_cluster(cx, report);
     apart::of_cluster(cx, report);
     sizes::of_cluster(cx, report);
-    let class = cx.new.spec().databases.as_ref().and_then(|it| it.backup_storage_class_name.as_deref());
-    claims::class(&Path::new("spec.databases.backupStorageClassName"), class, report);
 }
 
 fn of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {

@@ -1,11 +1,11 @@
-//! Rules for the roles of applications, their Secrets, and the certificates of gateways.
+//! Rules for the roles of applications, and their Secrets.
 
 use std::collections::HashSet;
 
 use multigres_crds::defaults::{ALL_KEYS, TABLE_GROUP};
 use multigres_crds::names;
 use multigres_crds::resolve::{each_object, units};
-use multigres_crds::v1alpha1::{CERTIFICATE_EXPIRING, DatabaseRole, DatabaseTemplate, Unit, condition};
+use multigres_crds::v1alpha1::{DatabaseRole, DatabaseTemplate, Unit};
 
 use crate::document::path::Path;
 use crate::engine::child::ChildSpec;
@@ -145,30 +145,12 @@ fn locked_roles(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     });
 }
 
-rule!(
-    /// The certificate of a gateway or a database expires soon, according to the status of the cluster.
-    L04 = cluster: expiring_certificates
-);
-
-fn expiring_certificates(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let Some(status) = cx.old.as_ref().and_then(|old| old.cluster.status.as_ref()) else { return };
-    let mut gateways =
-        cx.new.spec().cells.templates.iter().filter_map(|cell| cell.spec.multi_gateway.as_ref());
-    let uses_tls = gateways.any(|gateway| gateway.tls.is_some())
-        || cx.new.databases.iter().any(|database| database.template.spec.tls.is_some());
-    let expiring = condition(&status.conditions, CERTIFICATE_EXPIRING);
-    if let Some(condition) = expiring.filter(|condition| uses_tls && condition.status == "True") {
-        report.warn(&condition.message);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
 
-    use crate::engine::testing::{create, decode_child, found, update};
-    use crate::knowledge::lookup::Offline;
-    use crate::testing::{Edit, FULL, SHORT, edit, edited, small};
+    use crate::engine::testing::{create, decode_child, update};
+    use crate::testing::{Edit, FULL, SHORT, edit, edited};
 
     fn roles(names: &[&str]) -> Vec<Edit> {
         let role = |name: &&str| json!({"name": name, "access": "readWrite"});
@@ -306,29 +288,5 @@ mod tests {
                 (roles(&["a"]), vec![edit("", FULL, Value::Null)], &[]),
             ],
         );
-    }
-
-    #[test]
-    fn an_expiring_certificate_causes_a_warning() {
-        let says = |status: &str| {
-            let condition = json!({
-                "type": "CertificateExpiring", "status": status, "reason": "CertificateExpiring", "message": "it ends",
-                "lastTransitionTime": "2026-11-30T02:00:00Z",
-            });
-            edit("", "/status", json!({"conditions": [condition]}))
-        };
-        let tls = || {
-            let gateway = json!({"multiGateway": {"tls": {"secretRef": {"name": "gateway"}}}});
-            edit("/spec/cells/templates/0", "/spec", gateway)
-        };
-        let protect = || vec![edit("/spec", "/deletionProtection", json!(true))];
-        let warnings = |before: &[Edit]| {
-            let old = edited(small(), before);
-            found("L04", &edited(old.clone(), &protect()), Some(&old), &Offline)
-        };
-        assert_eq!(warnings(&[says("True"), tls()]), ["it ends"]);
-        for silent in [vec![says("False"), tls()], vec![says("True")], vec![tls()]] {
-            assert!(warnings(&silent).is_empty(), "{silent:?}");
-        }
     }
 }

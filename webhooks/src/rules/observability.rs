@@ -15,16 +15,25 @@ rule!(
 
 fn unread_metrics(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let (new, old) = (cx.new.spec(), cx.old.as_ref().map(View::spec));
-    let Some(settings) = &new.observability else { return };
+    let has_exporter = |spec: &MultigresClusterSpec| {
+        let mut databases = spec.databases.iter().flat_map(|databases| &databases.templates);
+        databases.any(|it| it.spec.postgres_exporter.as_ref().is_some_and(|it| it.enabled == Some(true)))
+    };
     // Warn only when the settings are new.
     let is_same = |old: &MultigresClusterSpec| {
-        old.observability == new.observability && old.network_policy == new.network_policy
+        old.observability == new.observability
+            && old.network_policy == new.network_policy
+            && has_exporter(old) == has_exporter(new)
     };
     if old.is_some_and(is_same) {
         return;
     }
+    let settings = new.observability.clone().unwrap_or_default();
     let (is_closed, has_monitor) = (new.has_network_policies(), new.pod_monitor().is_some());
-    if is_closed && settings.clients.is_empty() && (has_monitor || settings.metrics == Some(true)) {
+    if is_closed
+        && settings.clients.is_empty()
+        && (has_monitor || has_exporter(new) || settings.metrics == Some(true))
+    {
         report.warn(
             "observability.clients is empty: NetworkPolicies let nobody outside of the cluster read its metrics",
         );

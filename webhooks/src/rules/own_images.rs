@@ -1,11 +1,46 @@
 //! Rules for PostgreSQL images that run pgctld and pgBackRest of another image.
 
-use multigres_crds::resolve::{pgctld_image, postgres_image};
+use multigres_crds::defaults::{MULTIGRES_IMAGE, PGCTLD_IMAGE};
+use multigres_crds::resolve::{image_name, image_tag, pgctld_image, pooler_image, postgres_image};
 
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::report::quote;
-use crate::rules::images::{PostgresImage, Reference, used_by_pools};
+use crate::report::{Reason, quote};
+use crate::rules::images::{PostgresImage, Program, Reference, used_by_pools};
+
+rule!(
+    /// PostgreSQL 19 needs pgBackRest 2.59.2 beside it and beside its pooler. The images of Multigres v0.1.0 have an older one.
+    C42 = cluster: old_pgbackrest
+);
+
+fn old_pgbackrest(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
+    let is_published = |image: &&str| {
+        [PGCTLD_IMAGE, MULTIGRES_IMAGE]
+            .iter()
+            .any(|it| (image_name(it), image_tag(it)) == (image_name(image), image_tag(image)))
+    };
+    let images = used_by_pools(&cx.new, |spec, database, pool| {
+        (
+            PostgresImage::of(spec, database, pool),
+            [pgctld_image(spec, database, pool), Some(pooler_image(spec, database, pool))],
+        )
+    });
+    for ((postgres, others), (database, pool)) in images {
+        let Some(major) = postgres.major().filter(|major| *major >= 19) else { continue };
+        if let Some(old) = others.into_iter().flatten().find(is_published) {
+            let message = format!(
+                "the pgBackRest of {} cannot back up PostgreSQL {major}; use 18, or images.pgctld and images.multiPooler with pgBackRest 2.59.2 or later",
+                quote(old)
+            );
+            report.error(
+                Program::Postgres.image_path(database, pool),
+                Reason::NotSupported,
+                postgres.name,
+                message,
+            );
+        }
+    }
+}
 
 rule!(
     /// A PostgreSQL image needs pgctld and pgBackRest: its own, or those of `images.pgctld`, which run only on Debian.

@@ -27,7 +27,7 @@ pub(super) const SHARED: Path<'static> = Path::new("spec.databases.postgresql.pa
 pub(super) const OF_SHARD: Path<'static> = Path::new("spec.parameters");
 
 /// Parameters that Multigres sets, and the program that does. A name that ends with `_` stands for all that begin with it.
-const OWNED: [(&str, &str); 24] = [
+const OWNED: [(&str, &str); 25] = [
     ("allow_alter_system", "multipooler"),
     ("archive_", "pgBackRest"),
     ("cluster_name", "pgctld"),
@@ -37,6 +37,7 @@ const OWNED: [(&str, &str); 24] = [
     ("external_pid_file", "pgctld"),
     ("full_page_writes", "pgctld"),
     ("hba_file", "pgctld"),
+    ("hosts_file", "pgctld"),
     ("hot_standby", "pgctld"),
     ("ident_file", "pgctld"),
     ("listen_addresses", "pgctld"),
@@ -109,7 +110,10 @@ fn check_name(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_>)
                 );
             }
             (None, Some(_), _) => {
-                return report.warn(format!("parameter {} of an extension is not checked", quote(name)));
+                let end = |name: &'_ str| name.split_once('.').map(|(_, end)| end.to_owned());
+                let known = server.names().filter(|known| end(known) == end(name));
+                let Some(hint) = suggestion(name, known) else { return };
+                return report.warn_of(&path.into(), format!("{} has no effect; {hint}", quote(name)));
             }
             (None, ..) => format!("PostgreSQL {major} has no parameter {} to set; {}", quote(name), advice()),
             (_, _, Some((since, None))) => {
@@ -203,7 +207,12 @@ fn check_use(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_>) 
         return;
     }
     if let Some(obstacle) = written.parameters().find_map(|parameter| parameter.obstacle(value)) {
-        report.error(path, Reason::Invalid, value, format!("{} {obstacle}", quote(value)));
+        let of_role = if name.ends_with("_timeout") && !name.starts_with("wal_") {
+            ", and ALTER ROLE … SET for the roles of applications"
+        } else {
+            ""
+        };
+        report.error(path, Reason::Invalid, value, format!("{} {obstacle}{of_role}", quote(value)));
     }
 }
 

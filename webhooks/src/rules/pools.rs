@@ -35,13 +35,13 @@ fn pool_names_differ(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                 continue;
             }
             let name = quote(&pool.name);
-            let (field, message) = if group.index.is_some() {
-                ("name", format!("another pool of this shard is already called {name}; choose another name"))
+            let message = if group.index.is_some() {
+                format!("another pool of this shard is already called {name}; choose another name")
             } else {
                 let advice = "merge the entries, or use tableGroups, where pools have names";
-                ("cell", format!("another entry already creates the pool {name}; {advice}"))
+                format!("another entry already creates the pool {name}; {advice}")
             };
-            report.error(database.entry_path(pool).field(field), Reason::Duplicate, &pool.name, message);
+            report.error(database.name_path(pool), Reason::Duplicate, &pool.name, message);
         }
     }
 }
@@ -56,7 +56,7 @@ fn one_form(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let spec = &database.template.spec;
         let path = path.field("spec");
         let (short, full) = (path.field("pools"), path.field("tableGroups"));
-        for field in spec.short_fields().filter(|_| !database.groups.is_empty()) {
+        for field in spec.short_fields().filter(|_| !database.groups.is_empty() && !spec.is_short()) {
             let message = "the database has pools too; remove this field, and write its value into them";
             report.error(&path.field(field), Reason::Forbidden, "", message);
         }
@@ -65,7 +65,7 @@ fn one_form(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                 let message = "pools is set too; keep pools for a single shard, or tableGroups for more";
                 report.error(&full, Reason::Forbidden, "", message);
             }
-            (true, true) if cx.new.knows(&full) && cx.new.knows(&path.field("storage")) => {
+            (true, true) if !spec.is_short() && cx.new.knows_pools(database) && cx.new.knows(&path.field("storage")) => {
                 let message =
                     "the database has no instances; set storage, or use pools for a single shard, or tableGroups for more";
                 report.error(&short, Reason::Required, "", message);
@@ -104,13 +104,13 @@ fn cells_of_pools(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                 0 => "the cluster has no cell; name one that a MultiCell provides".to_owned(),
                 all => format!("the cluster has {all} cells; name {}", alternatives(cells.iter().copied())),
             };
-            report.error(&path.field("cell"), Reason::Required, cell, message);
+            report.error(path, Reason::Required, cell, message);
         } else if managed {
             let hint = suggestion(cell, cells.iter().copied()).unwrap_or_else(|| {
                 format!("add it to spec.cells.templates, or use {}", alternatives(cells.iter().copied()))
             });
             let message = format!("{name} is not a cell of this cluster; {hint}");
-            report.error(&path.field("cell"), Reason::NotFound, cell, message);
+            report.error(path, Reason::NotFound, cell, message);
         } else if !matches!(standing(), Known::Yes(standing) if standing.contains(cell)) {
             report.warn(format!(
                 "{name} is not a cell in spec.cells: its pools wait for a MultiCell of that name"
@@ -121,9 +121,12 @@ fn cells_of_pools(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let spec = path.field("spec");
         let list = spec.field("pools");
         for (index, entry) in database.template.spec.pools.iter().enumerate() {
-            check(&list.item(index, &entry.cell), &entry.cell);
+            check(&list.item(index, &entry.cell).field("cell"), &entry.cell);
         }
-        database.each_full_pool(path, |path, pool| check(path, &pool.cell));
+        database.each_full_pool(path, |path, pool| check(&path.field("cell"), &pool.cell));
+        for pool in database.groups.iter().flat_map(|group| &group.pools).filter(|pool| pool.is_short()) {
+            check(&spec.field("cells"), pool.cell);
+        }
     });
 }
 
@@ -174,17 +177,20 @@ rule!(
 
 fn enough_instances(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     cx.new.each_database(|path, database| {
-        let policy = database.template.spec.durability_policy.unwrap_or_default();
+        let policy = database.template.spec.policy();
         let policy_is_known = cx.new.knows(&path.field("spec.durabilityPolicy"));
         for group in database.groups.iter().filter(|group| policy_is_known && is_known(cx, database, group)) {
             let eligible = || group.pools.iter().filter(|pool| pool.type_ == PoolType::Replica);
             let Some(first) = eligible().next().or(group.pools.first()) else { continue };
             let instances = eligible().map(|pool| (pool.cell, pool.fields.replicas()));
             let is_fixed = || cannot_become_single(cx, &database.template.name);
-            if let Some((field, found, message)) = shortage(policy, instances, is_fixed) {
-                let pool =
-                    if field == "cell" { database.entry_path(first) } else { database.pool_path(first) };
-                report.error(pool.field(field), Reason::Invalid, found, message);
+            if let Some((field, found, message)) = shortage(policy, instances, is_fixed, first.is_short()) {
+                let path = match field {
+                    "cell" => database.cell_path(first),
+                    "replicas" => database.count_path(first),
+                    _ => database.pool_path(first).field(field),
+                };
+                report.error(path, Reason::Invalid, found, message);
             }
         }
     });
@@ -196,13 +202,12 @@ pub(super) fn is_known(
     database: &Database<'_>,
     group: &TableGroupSource<'_>,
 ) -> bool {
-    let knows = |pool: FieldPath, field: &str| cx.new.knows(pool.field(field));
     cx.new.unknown().is_empty()
         || group.pools.iter().all(|pool| {
             let has_type = matches!(pool.origin, Origin::Pool { .. });
-            (!has_type || knows(database.pool_path(pool), "type"))
-                && knows(database.entry_path(pool), "cell")
-                && knows(database.pool_path(pool), "replicas")
+            (!has_type || cx.new.knows(database.pool_path(pool).field("type")))
+                && cx.new.knows(database.cell_path(pool))
+                && cx.new.knows(database.count_path(pool))
         })
 }
 
@@ -215,7 +220,9 @@ fn enough_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
         return;
     }
     let instances = eligible().map(|(_, pool)| (pool.cell.as_str(), pool.replicas));
-    if let Some((field, found, message)) = shortage(spec.durability_policy, instances, || cx.old.is_some()) {
+    if let Some((field, found, message)) =
+        shortage(spec.durability_policy, instances, || cx.old.is_some(), false)
+    {
         report.error(&list.item(index, &first.name).field(field), Reason::Invalid, found, message);
     }
 }
@@ -226,6 +233,7 @@ fn shortage<'p>(
     policy: DurabilityPolicy,
     pools: impl Iterator<Item = (&'p str, i32)>,
     is_fixed: impl Fn() -> bool,
+    is_short: bool,
 ) -> Option<(&'static str, String, String)> {
     let name = policy.as_str();
     let (mut pool_count, mut instances, mut first_cell, mut in_one_cell) = (0, 0_i32, None, true);
@@ -243,20 +251,22 @@ fn shortage<'p>(
         );
         Some(("type", "none".to_owned(), message))
     } else if instances < policy.copies() {
+        let field = if is_short { "instances" } else { "replicas" };
         let other = match instances {
             1 if is_fixed() => "restore the database to a new one with AT_LEAST_1",
             1 => "set durabilityPolicy to AT_LEAST_1",
             _ => "add a pool of type replica",
         };
         let message = format!(
-            "{} can become primary in this shard, and {name} needs {}; raise replicas, or {other}",
+            "{} can become primary in this shard, and {name} needs {}; raise {field}, or {other}",
             count(instances, "instance"),
             policy.copies()
         );
         Some(("replicas", instances.to_string(), message))
     } else if in_one_cell && !policy.is_met_in(1) {
+        let advice = if is_short { "name another one" } else { "add a pool of type replica in another cell" };
         let message = format!(
-            "all instances that can become primary are in one cell, and {name} needs 2 cells; add a pool of type replica in another cell"
+            "all instances that can become primary are in one cell, and {name} needs 2 cells; {advice}"
         );
         Some(("cell", "1 cell".to_owned(), message))
     } else {
@@ -281,8 +291,8 @@ fn bounds(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         }
     });
     for (database, pool) in cx.new.pools() {
-        if matches!(pool.origin, Origin::Primary { .. }) {
-            check_primary(|| database.pool_path(pool), pool.fields.replicas(), report);
+        if pool.is_primary() {
+            check_primary(|| database.count_path(pool), pool.fields.replicas(), report);
         }
     }
 }
@@ -291,14 +301,18 @@ fn primary_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let ChildSpec::MultiShard(spec) = cx.new.spec else { return };
     let list = Path::new("spec.pools");
     for (index, pool) in spec.pools.iter().enumerate().filter(|(_, pool)| pool.primary_preferred) {
-        check_primary(|| FieldPath::from(&list.item(index, &pool.name)), pool.replicas, report);
+        check_primary(
+            || FieldPath::from(&list.item(index, &pool.name).field("replicas")),
+            pool.replicas,
+            report,
+        );
     }
 }
 
-fn check_primary(pool: impl FnOnce() -> FieldPath, replicas: i32, report: &mut Reporter<'_>) {
+fn check_primary(path: impl FnOnce() -> FieldPath, replicas: i32, report: &mut Reporter<'_>) {
     if !(1..=10).contains(&replicas) {
         let message = format!("{replicas} is out of bounds where the primary is preferred; use 1 to 10");
-        report.error(pool().field("replicas"), Reason::Invalid, replicas, message);
+        report.error(path(), Reason::Invalid, replicas, message);
     }
 }
 

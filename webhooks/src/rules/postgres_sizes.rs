@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use multigres_crds::parameter::find;
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{
-    MAX_CONNECTIONS, MAX_LOCKS, TableGroupSource, default_values, parameters, sizing,
+    MAX_CONNECTIONS, MAX_LOCKS, TableGroupSource, buffers_within, default_values, huge_pages_of, parameters,
+    sizing, written_parameter,
 };
 use multigres_crds::v1alpha1::{Sizing, StringMap};
 
@@ -18,6 +19,7 @@ use crate::rules::parameters::{OF_SHARD, SHARED, Server};
 use crate::rules::text::table_group;
 
 const SHARED_BUFFERS: &str = "shared_buffers";
+const HUGE_PAGES: &str = "huge_pages";
 /// Number of processes that vacuum at the same time.
 const VACUUMS: f64 = 3.0;
 /// Memory for each lock in mebibytes, which a server reserves when it starts.
@@ -37,6 +39,10 @@ struct ShardSizes<'a> {
     parameters: Cow<'a, StringMap>,
     /// Path of the shared buffers, if a user sets them.
     buffers: Option<FieldPath>,
+    /// Path of `huge_pages`, if a user sets it.
+    demand: Option<FieldPath>,
+    /// The mebibytes of huge pages that PostgreSQL can use in each instance.
+    pages: Option<i32>,
     /// The smallest memory limit of PostgreSQL.
     memory: Option<Amount<'a>>,
     /// Its smallest memory request.
@@ -74,9 +80,11 @@ fn each_shard(cx: &ClusterContext<'_>, mut check: impl FnMut(&ShardSizes<'_>)) {
         if [own, shared].into_iter().flatten().all(|settings| settings.parameters.is_empty()) {
             return;
         }
-        let buffers =
-            own.and_then(|own| buffers_in(&path.field("spec.postgresql.parameters"), &own.parameters));
-        let buffers = buffers.or_else(|| buffers_in(&SHARED, &shared?.parameters));
+        let place = |name| {
+            let own =
+                own.and_then(|own| path_in(&path.field("spec.postgresql.parameters"), &own.parameters, name));
+            own.or_else(|| path_in(&SHARED, &shared?.parameters, name))
+        };
         let default = default_values::postgres_resources();
         for group in &database.groups {
             let resources = group.pools.iter().map(|pool| pool.fields.postgres.resources.unwrap_or(&default));
@@ -84,7 +92,12 @@ fn each_shard(cx: &ClusterContext<'_>, mut check: impl FnMut(&ShardSizes<'_>)) {
             check(&ShardSizes {
                 name: table_group(&database.template.name, group.name),
                 parameters: Cow::Owned(parameters(spec, template, group)),
-                buffers: buffers.clone(),
+                buffers: place(SHARED_BUFFERS),
+                demand: place(HUGE_PAGES),
+                pages: huge_pages_of(
+                    resources.clone().map(Some),
+                    written_parameter(spec, template, HUGE_PAGES),
+                ),
                 memory: smallest(limits.filter_map(|resources| resources.limits.get("memory"))),
                 request: smallest(resources.filter_map(|resources| resources.requests.get("memory"))),
                 storage: smallest_volume(group),
@@ -93,13 +106,13 @@ fn each_shard(cx: &ClusterContext<'_>, mut check: impl FnMut(&ShardSizes<'_>)) {
     });
 }
 
-/// Path of the shared buffers, if these parameters set them.
-fn buffers_in(path: &Path<'_>, parameters: &StringMap) -> Option<FieldPath> {
-    find(parameters, SHARED_BUFFERS).map(|(name, _)| FieldPath::from(&path.key(name)))
+/// Path of a parameter, if it is among these.
+fn path_in(path: &Path<'_>, parameters: &StringMap, name: &str) -> Option<FieldPath> {
+    find(parameters, name).map(|(name, _)| FieldPath::from(&path.key(name)))
 }
 
-fn smallest_volume<'a>(group: &TableGroupSource<'a>) -> Option<Amount<'a>> {
-    let claims = group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template);
+fn smallest_volume<'a>(group: &'a TableGroupSource<'_>) -> Option<Amount<'a>> {
+    let claims = group.pools.iter().filter_map(|pool| pool.claim());
     smallest(claims.filter_map(|claim| claim.resources.requests.storage.as_ref()))
 }
 
@@ -114,7 +127,12 @@ fn of_child(cx: &ChildContext<'_>, check: impl FnOnce(&ShardSizes<'_>)) {
     check(&ShardSizes {
         name: table_group(&shard.database, &shard.table_group),
         parameters: Cow::Borrowed(&shard.parameters),
-        buffers: buffers_in(&OF_SHARD, &shard.parameters),
+        buffers: path_in(&OF_SHARD, &shard.parameters, SHARED_BUFFERS),
+        demand: path_in(&OF_SHARD, &shard.parameters, HUGE_PAGES),
+        pages: huge_pages_of(
+            shard.pools.iter().map(|pool| Some(&pool.postgres.resources)),
+            find(&shard.parameters, HUGE_PAGES).map(|(_, value)| value.as_str()),
+        ),
         memory: smallest(limits),
         request: smallest(requests),
         storage: smallest(claims.filter_map(|claim| claim.resources.requests.storage.as_ref())),
@@ -122,7 +140,7 @@ fn of_child(cx: &ChildContext<'_>, check: impl FnOnce(&ShardSizes<'_>)) {
 }
 
 rule!(
-    /// The shared buffers of PostgreSQL fit into its memory limit. So should everything that all connections may need together, and the buffers should fit into the request.
+    /// The shared buffers of PostgreSQL fit into its huge pages, or else into its memory limit. So should everything that all connections may need together, and the buffers should fit into the request.
     P05 = cluster: memory, child: memory_of_shard
 );
 
@@ -134,8 +152,33 @@ fn memory_of_shard(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     of_child(cx, |shard| check_memory(shard, report));
 }
 
-fn check_memory(shard: &ShardSizes<'_>, report: &mut Reporter<'_>) {
+/// The mebibytes that the shared buffers take of the ordinary memory. Reports buffers that do not fit into the huge pages.
+fn buffers_in_memory(shard: &ShardSizes<'_>, report: &mut Reporter<'_>) -> f64 {
     let buffers = shard.size(SHARED_BUFFERS, 64.0);
+    let Some(pages) = shard.pages else { return buffers };
+    let most =
+        buffers_within(pages, [MAX_CONNECTIONS, MAX_LOCKS].map(|limit| limit.among(&shard.parameters)));
+    let most = f64::from(most) - (shard.size("wal_buffers", 16.0) - 16.0).max(0.0);
+    if buffers <= most && most > 1.0 {
+        return 0.0;
+    }
+    let problem = format!("{pages}MB of huge pages hold at most {most}MB of shared_buffers, not {buffers}MB");
+    let is_demanded =
+        find(&shard.parameters, HUGE_PAGES).is_some_and(|(_, value)| !value.eq_ignore_ascii_case("try"));
+    match shard.buffers.clone().or_else(|| shard.demand.clone()).filter(|_| is_demanded) {
+        Some(path) => report.error(
+            path,
+            Reason::Invalid,
+            buffers,
+            format!("{problem}, so PostgreSQL cannot start; lower them, or add pages"),
+        ),
+        None => report.warn(format!("{}: {problem}; lower them, or add pages", shard.name)),
+    }
+    buffers
+}
+
+fn check_memory(shard: &ShardSizes<'_>, report: &mut Reporter<'_>) {
+    let buffers = buffers_in_memory(shard, report);
     let exceed = |(memory, _): &Amount<'_>| buffers > *memory;
     if let Some((path, (_, request))) = shard.buffers.as_ref().zip(shard.request.filter(exceed))
         && !shard.memory.as_ref().is_some_and(exceed)
@@ -279,37 +322,35 @@ mod tests {
                 (
                     with(&json!({"shared_buffers": "2GB"}), "1m"),
                     &[
-                        "\"short/default\": shared_buffers are 2048MB, but PostgreSQL requests 512Mi: lower them, or request more",
+                        "\"short\": shared_buffers are 2048MB, but PostgreSQL requests 512Mi: lower them, or request more",
                     ],
                 ),
                 (
                     with(&json!({"work_mem": "64MB"}), "1Gi"),
-                    &[
-                        "\"short/default\": PostgreSQL may need 13028MB, but its memory limit is 1Gi: lower work_mem",
-                    ],
+                    &["\"short\": PostgreSQL may need 13028MB, but its memory limit is 1Gi: lower work_mem"],
                 ),
                 (
                     with(&json!({"max_connections": "5000"}), "1Gi"),
                     &[
-                        "\"short/default\": PostgreSQL may need 5331MB, but its memory limit is 1Gi: lower max_connections",
+                        "\"short\": PostgreSQL may need 5331MB, but its memory limit is 1Gi: lower max_connections",
                     ],
                 ),
                 (
                     with(&json!({"max_locks_per_transaction": "10000", "max_connections": "1000"}), "2Gi"),
                     &[
-                        "\"short/default\": PostgreSQL may need 4562MB, but its memory limit is 2Gi: lower max_locks_per_transaction",
+                        "\"short\": PostgreSQL may need 4562MB, but its memory limit is 2Gi: lower max_locks_per_transaction",
                     ],
                 ),
                 (
                     with(&json!({"maintenance_work_mem": "1GB"}), "1Gi"),
                     &[
-                        "\"short/default\": PostgreSQL may need 3404MB, but its memory limit is 1Gi: lower maintenance_work_mem",
+                        "\"short\": PostgreSQL may need 3404MB, but its memory limit is 1Gi: lower maintenance_work_mem",
                     ],
                 ),
                 (
                     vec![edit(SHORT, "/spec/postgresql", json!({"parameters": {"shared_buffers": "1TB"}}))],
                     &[
-                        "\"short/default\": shared_buffers are 1048576MB, but PostgreSQL requests 512Mi: lower them, or request more",
+                        "\"short\": shared_buffers are 1048576MB, but PostgreSQL requests 512Mi: lower them, or request more",
                     ],
                 ),
             ],
@@ -329,20 +370,18 @@ mod tests {
                 (
                     [small_volume(), vec![edit(SHORT, "/spec/postgresql", json!({"sizing": "None"}))]]
                         .concat(),
-                    &[
-                        "\"short/default\": WAL may take 5096MB of a volume of 2Gi: set postgresql.sizing to Auto",
-                    ],
+                    &["\"short\": WAL may take 5096MB of a volume of 2Gi: set postgresql.sizing to Auto"],
                 ),
                 (
                     with(&json!({"max_wal_size": "8GB"}), "1Gi"),
                     &[
-                        "\"short/default\": WAL may take 9216MB of a volume of 10Gi: lower max_wal_size or max_slot_wal_keep_size",
+                        "\"short\": WAL may take 9216MB of a volume of 10Gi: lower max_wal_size or max_slot_wal_keep_size",
                     ],
                 ),
                 (
                     with(&json!({"max_slot_wal_keep_size": "-1"}), "1Gi"),
                     &[
-                        "\"short/default\": an unused replication slot can fill the volume: limit max_slot_wal_keep_size",
+                        "\"short\": an unused replication slot can fill the volume: limit max_slot_wal_keep_size",
                     ],
                 ),
             ],

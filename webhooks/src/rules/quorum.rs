@@ -9,7 +9,7 @@ mod members;
 use std::collections::BTreeSet;
 
 use multigres_crds::kind::ChildKind;
-use multigres_crds::resolve::{TableGroupSource, section_is_managed};
+use multigres_crds::resolve::section_is_managed;
 use multigres_crds::v1alpha1::{DurabilityPolicy, PoolType};
 
 use crate::document::path::{FieldPath, Path};
@@ -18,7 +18,7 @@ use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::engine::view::View;
 use crate::report::{Reason, quote};
-use crate::rules::text::table_group;
+use crate::rules::text::{LONG_FORM, table_group};
 use members::{Identity, Members, identity, is_safe, plan, plan_with_one_primary};
 
 rule!(
@@ -30,15 +30,15 @@ rule!(
 fn majority_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let is_managed = |view: &View<'_>| section_is_managed(view.spec(), ChildKind::MultiShard);
     let Some(old) = cx.old.as_ref().filter(|old| is_managed(old) && is_managed(&cx.new)) else { return };
-    cx.new.each_kept_database(old, |template, database, before| {
+    cx.new.each_kept_database(old, |_, database, before| {
         if super::corrections::stays_single(cx, &database.template.name) {
             return;
         }
-        let policy = before.template.spec.durability_policy.unwrap_or_default();
+        let policy = before.template.spec.policy();
         for group in &database.groups {
             let Some(before) = before.group(group.name) else { continue };
-            let list = || pools_path(template, group);
-            let is_known = cx.new.unknown().is_empty() || cx.new.knows(list());
+            let list = || database.pools_path(group);
+            let is_known = cx.new.knows_pools(database);
             // A pool without a cell is refused, and has no name that a step could use.
             if !is_known || !old.unknown().is_empty() || group.pools.iter().any(|pool| pool.cell.is_empty()) {
                 continue;
@@ -47,7 +47,11 @@ fn majority_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                 policy,
                 old: Members::of_group(before),
                 new: Members::of_group(group),
-                form: if before.index.is_none() && group.index.is_none() { Form::Short } else { Form::Full },
+                form: match (before.index, group.index) {
+                    _ if database.template.spec.is_short() => Form::Instances,
+                    (None, None) => Form::Short,
+                    _ => Form::Full,
+                },
                 readable: group
                     .pools
                     .iter()
@@ -59,23 +63,11 @@ fn majority_stays(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             let path = |changed: Option<&Identity>| {
                 let pool =
                     changed.and_then(|changed| group.pools.iter().find(|pool| identity(pool) == *changed));
-                pool.map_or_else(list, |pool| database.pool_path(pool).field("replicas"))
+                pool.map_or_else(list, |pool| database.count_path(pool))
             };
             judge(&change, shard, path, report);
         }
     });
-}
-
-/// Path of the list with a table group's pools.
-fn pools_path(template: &Path<'_>, group: &TableGroupSource<'_>) -> FieldPath {
-    let spec = template.field("spec");
-    match group.index {
-        None => FieldPath::from(&spec.field("pools")),
-        Some(index) => {
-            let groups = spec.field("tableGroups");
-            FieldPath::from(&groups.item(index, group.name).field("shardTemplate.pools"))
-        }
-    }
 }
 
 fn majority_of_shard_stays(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
@@ -118,11 +110,11 @@ fn judge(
     let (old, kept) = (change.old.total(), change.old.kept_by(&change.new).total());
     if change.is_safe() {
         if let Some(gone) = change.replaced() {
-            report.warn(format!(
-                "{}: pool {} is removed; new instances restore the last backup and catch up",
-                shard(),
-                quote(gone)
-            ));
+            let loss = match change.form {
+                Form::Instances => format!("cell {} loses its instances", quote(&gone.cell)),
+                _ => format!("pool {} is removed", quote(&gone.pool)),
+            };
+            report.warn(format!("{}: {loss}; new instances restore the last backup and catch up", shard()));
         }
         return;
     }
@@ -142,6 +134,8 @@ fn judge(
 /// The form in which the pools are written. It determines the possible intermediate steps.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
+    /// The fields beside `instances`.
+    Instances,
     /// The `pools` form, with one primary pool and derived names.
     Short,
     Full,
@@ -172,8 +166,8 @@ impl InstanceChange {
     }
 
     /// A pool that is removed completely while others are added or stay.
-    fn replaced(&self) -> Option<&str> {
-        self.shrunk().find(|pool| self.new.count(pool) == 0).map(|pool| pool.pool.as_str())
+    fn replaced(&self) -> Option<&Identity> {
+        self.shrunk().find(|pool| self.new.count(pool) == 0)
     }
 
     /// The former and the new name of a pool of the `pools` form that is now written as a full one, in the same cell.
@@ -191,7 +185,8 @@ impl InstanceChange {
             return format!("if {} is the same pool, give it its former name {}", quote(new), quote(former));
         }
         if self.policy.is_single() {
-            return "keep its pool and its cell, or restore the database to a new one".to_owned();
+            let kept = if self.form == Form::Instances { "its cell" } else { "its pool and its cell" };
+            return format!("keep {kept}, or restore the database to a new one");
         }
         // Pool names are unique in a shard, so a moved pool needs a temporary name.
         let (new, renamed) = self.new.without_names_of(&self.old);
@@ -205,13 +200,19 @@ impl InstanceChange {
         });
         let names: String = names.collect();
         let states = match self.form {
-            Form::Short => plan_with_one_primary(self.policy, &self.old, &new),
+            Form::Instances | Form::Short => plan_with_one_primary(self.policy, &self.old, &new),
             Form::Full => plan(self.policy, &self.old, &new),
         };
+        let needs_pools = self.form == Form::Instances && !self.has_one_pool();
+        let end = if needs_pools { LONG_FORM } else { "" };
         match states {
-            Some(states) => format!("{names}change it step by step: {}", self.steps(&states, &new)),
+            Some(states) => format!("{names}change it step by step: {}{end}", self.steps(&states, &new)),
             None => format!("keep at least {} instances, and more than half", DurabilityPolicy::COPIES),
         }
+    }
+
+    fn has_one_pool(&self) -> bool {
+        self.old.pools().len() == 1 && self.old.pools().keys().eq(self.new.pools().keys())
     }
 
     fn steps(&self, states: &[Members], new: &Members) -> String {
@@ -226,10 +227,8 @@ impl InstanceChange {
 
     fn step(&self, before: &Members, after: &Members) -> String {
         let pools: BTreeSet<&Identity> = before.pools().keys().chain(after.pools().keys()).collect();
-        let is_only =
-            self.old.pools().keys().chain(self.new.pools().keys()).all(|pool| pools.iter().eq([&pool]));
         let changes = pools.into_iter().filter_map(|pool| {
-            let name = if is_only && pool.pool == format!("{}-primary", pool.cell) {
+            let name = if self.has_one_pool() && pool.pool == format!("{}-primary", pool.cell) {
                 "instances".to_owned()
             } else {
                 quote(&pool.pool)
@@ -292,9 +291,7 @@ mod tests {
         let one = |instances: i32| pools(&[("p", "a", instances)]);
         let at_pool = format!("{LIST}[0].replicas");
         let goes = |pool: &str| {
-            format!(
-                "\"full/default\": pool {pool:?} is removed; new instances restore the last backup and catch up"
-            )
+            format!("\"full\": pool {pool:?} is removed; new instances restore the last backup and catch up")
         };
         update(
             "U13",
@@ -374,7 +371,7 @@ mod tests {
         assert_eq!(
             found("U13", &moved, Some(&sample()), &Offline),
             [
-                "\"users_db/default\": pool \"us-east-1-primary\" is removed; new instances restore the last backup and catch up"
+                "\"users_db\": pool \"us-east-1-primary\" is removed; new instances restore the last backup and catch up"
             ]
         );
     }

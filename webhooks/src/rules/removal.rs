@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use multigres_crds::kind::ChildKind;
 use multigres_crds::resolve::{each_child, retention};
-use multigres_crds::v1alpha1::{MultigresCluster, Retention, RetentionPolicy, condition};
+use multigres_crds::v1alpha1::{MultigresCluster, PoolType, Retention, RetentionPolicy, condition};
 
-use crate::document::path::Path;
+use crate::document::path::{FieldPath, Path};
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
-use crate::engine::view::{DATABASES, Database, View};
+use crate::engine::view::{DATABASES, View};
 use crate::knowledge::impact::is_observed;
 use crate::knowledge::lookup::{Known, Lookup};
 use crate::report::{Reason, quote};
@@ -25,8 +25,8 @@ fn protected_parts(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     kept_volumes(cx, report);
     let is_protected = |view: &&View<'_>| view.spec().deletion_protection == Some(true);
     let Some(old) = cx.old.as_ref().filter(is_protected) else { return };
-    let mut check = |path: &Path<'_>, kind: &str, old: &BTreeSet<String>, new: &BTreeSet<String>| {
-        let removed: Vec<String> = old.difference(new).map(|name| quote(name)).collect();
+    let mut check = |path: FieldPath, kind: &str, old: BTreeSet<String>, new: BTreeSet<String>| {
+        let removed: Vec<String> = old.difference(&new).map(|name| quote(name)).collect();
         if !removed.is_empty() {
             let removed = removed.join(", ");
             let message = format!(
@@ -35,34 +35,35 @@ fn protected_parts(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             report.error(path, Reason::Forbidden, removed, message);
         }
     };
-    check(&DATABASES, "database", &old.database_names(), &cx.new.database_names());
-    for before in &old.databases {
-        let same = |database: &&Database<'_>| database.template.name == before.template.name;
-        let Some(database) = cx.new.databases.iter().find(same) else { continue };
-        let template = database.path();
-        let spec = template.field("spec");
-        if !["pools", "tableGroups"].iter().all(|form| cx.new.knows(&spec.field(form))) {
-            continue;
-        }
-        let is_short = !database.template.spec.pools.is_empty();
-        let list = spec.field(if is_short { "pools" } else { "tableGroups" });
-        check(&list, "table group", &before.group_names(), &database.group_names());
-        for before in &before.groups {
-            let Some(group) = database.groups.iter().find(|group| group.name == before.name) else {
-                continue;
-            };
-            let pools = |group: &multigres_crds::resolve::TableGroupSource<'_>| {
-                group.pools.iter().map(|pool| pool.name.to_string()).collect()
-            };
-            match group.index {
-                Some(index) => {
-                    let group_path = list.item(index, group.name);
-                    check(&group_path.field("shardTemplate.pools"), "pool", &pools(before), &pools(group));
+    check(FieldPath::from(&DATABASES), "database", old.database_names(), cx.new.database_names());
+    cx.new.each_kept_database(old, |path, database, before| {
+        let Some(first) = database.groups.first().filter(|_| cx.new.knows_pools(database)) else { return };
+        let groups = first
+            .index
+            .map_or_else(|| database.pools_path(first), |_| FieldPath::from(&path.field("spec.tableGroups")));
+        check(groups, "table group", before.group_names(), database.group_names());
+        for group in &database.groups {
+            let Some(former) = before.group(group.name) else { continue };
+            let gone = former.pools.iter().filter(|was| group.pools.iter().all(|is| is.name != was.name));
+            if database.template.spec.is_short() && before.template.spec.is_short() {
+                for pool in gone {
+                    let kind = if pool.type_ == PoolType::ReadOnly {
+                        "the read replicas of cell"
+                    } else {
+                        "the instances of cell"
+                    };
+                    check(database.count_path(pool), kind, [pool.cell.to_owned()].into(), BTreeSet::new());
                 }
-                None => check(&list, "pool", &pools(before), &pools(group)),
+            } else {
+                check(
+                    database.pools_path(group),
+                    "pool",
+                    gone.map(|pool| pool.name.to_string()).collect(),
+                    BTreeSet::new(),
+                );
             }
         }
-    }
+    });
 }
 
 /// Refuses a `Delete` that could overtake a `Retain`. The operator sees only the newest spec, so it would delete the

@@ -105,7 +105,7 @@ fn doubtful_backup_volume(path: &Path<'_>, backup: &Backup, report: &mut Reporte
 fn doubtful_storage(path: &Path<'_>, claim: &VolumeClaimTemplate, need: Need, report: &mut Reporter<'_>) {
     let Some(amount) = &claim.resources.requests.storage else { return };
     if let Some(doubt) = doubt_about("storage", amount).or_else(|| small_volume(need, amount)) {
-        report.warn_once(&path.field("resources.requests.storage"), doubt);
+        report.warn_once(&path.size(), doubt);
     }
 }
 
@@ -146,7 +146,9 @@ fn low_limit(resources: &Path<'_>, resource: &str, amount: &Quantity) -> Option<
     let Nanos(value) = amount.value().filter(|value| value.0 > 0)?;
     let problem = match resource {
         "cpu" if value < LEAST_CPU => "the program hardly runs; use 100m or more",
-        "memory" if value < LEAST_OF_POSTGRES && resources.is_below("postgres") => {
+        "memory"
+            if value < LEAST_OF_POSTGRES && (resources.is_below("postgres") || resources.is_of_short()) =>
+        {
             "PostgreSQL is killed under load; use 1Gi or more"
         }
         "memory" if value < LEAST_OF_OTHERS => "the program is killed; use 64Mi or more",

@@ -267,8 +267,7 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let DatabaseTemplate { name, spec } = restore.database.template;
         let Some(repository) = &restore.from.repository else {
             if restore.source == (own, name.as_str()) && spec.version() == 1 {
-                let message =
-                    "names the new database itself; name the cluster or database that the backup is of";
+                let message = "names the new database itself; name the source, or use backup.ifExists: Restore for its own backups";
                 report.error(path, Reason::Invalid, restore.name(), message);
             }
             return;
@@ -290,9 +289,13 @@ fn repositories_are_apart(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let (theirs, ours) = (place(theirs, restore.source), place(ours, (own, name)));
         // Each data version has its own place.
         if is_same_server && paths_overlap(&theirs, &ours) && !(theirs == ours && spec.version() > 1) {
+            let advice = if theirs == ours {
+                "to go on with them, replace restoreFrom by backup.ifExists: Restore; for a copy, use another name or keyPrefix"
+            } else {
+                "give the new database another name, or a backup.s3 with another keyPrefix"
+            };
             let message = format!(
-                "{} holds the backups to restore, and the new database would store its own in {}; give the new database \
-                 another name, or a backup.s3 with another keyPrefix",
+                "{} holds the backups to restore, and the new database would store its own in {}; {advice}",
                 quote(&theirs),
                 quote(&ours)
             );
@@ -370,7 +373,7 @@ fn backup_fits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         let Some(backup) = newest(cx, restore) else { return };
         cx.new.each_volume(&mut |path, volume| {
             let group = restore.database.groups.iter().find(|group| {
-                let mut claims = group.pools.iter().filter_map(|pool| pool.fields.data_volume_claim_template);
+                let mut claims = group.pools.iter().filter_map(|pool| pool.claim());
                 claims.any(|claim| ptr::eq(claim, volume.claim))
             });
             // A volume that may grow begins with the size of its source.
@@ -389,7 +392,7 @@ fn backup_fits(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                     size(needed)
                 );
                 report.error(
-                    path().fields(if limit.is_some() { "growUpTo" } else { "resources.requests.storage" }),
+                    if limit.is_some() { path().field("growUpTo") } else { path().size() },
                     Reason::Invalid,
                     &storage.0,
                     message,

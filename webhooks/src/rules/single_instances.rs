@@ -30,7 +30,7 @@ fn only_instance(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             if instances > 1 && database.groups.iter().all(has_one_voter) {
                 let message =
                     "a single instance cannot have read replicas; remove them, or use three instances";
-                return report.error(&path.field(POLICY), Reason::Invalid, instances, message);
+                return report.error(database.policy_path(), Reason::Invalid, instances, message);
             }
             check(&path.field(POLICY), instances, report);
         }
@@ -131,9 +131,10 @@ mod tests {
             ];
             [single(), others].concat()
         };
-        let risk = "\"full/default\" has one instance: a restart or a lost node stops it, and a lost volume loses commits";
+        let risk =
+            "\"full\" has one instance: a restart or a lost node stops it, and a lost volume loses commits";
         create("W06", &[(alone(0), &[risk])]);
-        for id in ["W08", "W11", "W24", "W36"] {
+        for id in ["W08", "W11", "W24"] {
             create(id, &[(alone(0), &[]), (alone(1), &[])]);
         }
         let standbys = edit("/spec", "/databases", small()["spec"]["databases"].clone());

@@ -1,18 +1,13 @@
-//! Warnings about layouts whose writes stop with one cell or one node. Other rules cover shards with fewer than three
-//! voters (W06), a single cell (W09), a single etcd (W08), and instances that share a node (W15).
+//! Warns about layouts whose writes stop with one of several cells.
 
 use std::collections::BTreeMap;
 
-use multigres_crds::kind::ChildKind;
-use multigres_crds::resolve::{orchestrators_per_cell, section_is_managed};
 use multigres_crds::v1alpha1::{DurabilityPolicy, PoolType};
 
-use crate::document::path::Path;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
 use crate::report::quote;
 use crate::rules::availability::each_known_group;
-use crate::rules::single_instances::holds_elections;
 use crate::rules::text::{count, table_group};
 
 /// Number of table groups that get a warning of their own.
@@ -40,7 +35,7 @@ fn loss_of_a_cell(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         else {
             continue;
         };
-        let policy = database.template.spec.durability_policy.unwrap_or_default();
+        let policy = database.template.spec.policy();
         let remedy = if cells.len() < 3 {
             "use three cells"
         } else if 2 * most >= voters {
@@ -61,27 +56,6 @@ fn loss_of_a_cell(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
             "writes of {} can stop with one cell",
             count(found - MOST_NAMED, "more table group")
         ));
-    }
-}
-
-rule!(
-    /// The only orchestrator may fail together with the primary's node, and Kubernetes does not replace it then.
-    W36 = cluster: loss_of_a_node
-);
-
-fn loss_of_a_node(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
-    let spec = cx.new.spec();
-    // The short form has one by default, and a default causes no warning.
-    let is_written =
-        spec.orchestrator.as_ref().is_some_and(|it| it.spec.as_ref().is_some_and(|it| it.replicas.is_some()));
-    if spec.cells.templates.len() == 1
-        && is_written
-        && holds_elections(&cx.new)
-        && section_is_managed(spec, ChildKind::MultiOrch)
-        && cx.new.knows(&Path::new("spec.orchestrator"))
-        && orchestrators_per_cell(spec) == 1
-    {
-        report.warn("no failover if the operator and the only orchestrator fail with the primary: set orchestrator.spec.replicas to 2");
     }
 }
 
@@ -116,7 +90,7 @@ mod tests {
                 edit(FULL, "/spec/durabilityPolicy", json!(policy)),
             ];
             let warning =
-                remedy.map(|remedy| format!("{remedy}: writes of \"full/default\" can stop with cell \"a\""));
+                remedy.map(|remedy| format!("{remedy}: writes of \"full\" can stop with cell \"a\""));
             create("W35", &[(edits, warning.as_deref().as_slice())]);
         }
     }
@@ -132,27 +106,5 @@ mod tests {
         ];
         let warnings = found("W35", &edited(small(), &edits), None, &Offline);
         assert_eq!(warnings[10..], ["writes of 2 more table groups can stop with one cell"]);
-    }
-
-    #[test]
-    fn a_single_orchestrator_causes_a_warning() {
-        let one_cell = || edit("/spec/cells/templates", "/1", json!(null));
-        let needed = || edit("/spec/databases", "/onlyNeededComponents", json!(true));
-        let replicas =
-            |replicas: i32| edit("/spec", "/orchestrator", json!({"spec": {"replicas": replicas}}));
-        let warned: &[&str] = &[
-            "no failover if the operator and the only orchestrator fail with the primary: set orchestrator.spec.replicas to 2",
-        ];
-        create(
-            "W36",
-            &[
-                (vec![], &[]),
-                (vec![one_cell(), replicas(2)], &[]),
-                (vec![one_cell()], &[]),
-                (vec![one_cell(), replicas(1)], warned),
-                (vec![one_cell(), needed()], &[]),
-                (vec![one_cell(), needed(), replicas(1)], warned),
-            ],
-        );
     }
 }

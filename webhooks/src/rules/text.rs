@@ -1,5 +1,7 @@
 //! Phrases that several rules, and the command line, use.
 
+use multigres_crds::defaults::TABLE_GROUP;
+
 use crate::report::quote;
 
 /// The most similar existing name, if one is similar enough.
@@ -29,9 +31,13 @@ pub(super) fn alternatives<'n>(existing: impl Iterator<Item = &'n str>) -> Strin
     }
 }
 
-/// Formats the name of a table group together with its database: `"orders/default"`.
+/// The end of advice that needs pools, for the author of a short manifest.
+pub(super) const LONG_FORM: &str =
+    "; to get the pools, write the manifest that kubectl multigres manifest prints";
+
+/// Names a table group: `"orders/archive"`, or `"orders"` for the default one.
 pub(super) fn table_group(database: &str, group: &str) -> String {
-    quote(&format!("{database}/{group}"))
+    if group == TABLE_GROUP { quote(database) } else { quote(&format!("{database}/{group}")) }
 }
 
 /// Formats a number with a noun.

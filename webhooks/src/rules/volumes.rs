@@ -15,7 +15,7 @@ use multigres_crds::resolve::{
     Origin, PoolSource, TableGroupSource, backup_location, default_backup, default_values,
     section_is_managed, topology_is_managed,
 };
-use multigres_crds::v1alpha1::{AccessMode, Backup, ShortPool, StringMap, VolumeClaimTemplate};
+use multigres_crds::v1alpha1::{AccessMode, Backup, StringMap, VolumeClaimTemplate};
 
 use crate::document::path::{FieldPath, Path};
 use crate::engine::child::{ChildSpec, ChildView};
@@ -34,7 +34,6 @@ const BACKUP_SIZE: Path<'static> = Path::new("spec.databases.backupVolumeSize");
 const BACKUP_CLAIM: &str = "filesystem.volumeClaimTemplate";
 /// The field of a pool with its volume claim.
 const CLAIM: &str = "dataVolumeClaimTemplate";
-const STORAGE: &str = "resources.requests.storage";
 const LIMIT: &str = "growUpTo";
 /// Bytes of the largest volume.
 const LARGEST: i64 = 100 << 50;
@@ -65,7 +64,7 @@ fn check_volume(path: &Path<'_>, claim: &VolumeClaimTemplate, usual: AccessMode,
         let message = format!("the volume has no access mode; use for example [\"{}\"]", usual.as_str());
         report.error(&path.field("accessModes"), Reason::Required, "", message);
     }
-    let storage = path.field(STORAGE);
+    let storage = path.size();
     let Some(size) = &claim.resources.requests.storage else {
         let message = "the volume has no size; use for example \"100Gi\"";
         return report.error(&storage, Reason::Required, "", message);
@@ -122,7 +121,7 @@ fn claims_of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     for (database, pool) in cx.new.pools() {
         let inherits = matches!(pool.origin, Origin::Replica { .. });
         let inherited = || database.entry_path(pool).field("primary").field(CLAIM);
-        if pool.fields.data_volume_claim_template.is_some() || inherits && !cx.new.knows(inherited()) {
+        if pool.claim().is_some() || inherits && !cx.new.knows(inherited()) {
             continue;
         }
         let message = if inherits {
@@ -170,7 +169,7 @@ fn check_size(kept: &KeptVolume<'_>, field: Option<&Path<'_>>, report: &mut Repo
         let message = format!(
             "{new_text} is less than the current {old_text}, and a volume cannot shrink; use {old_text} or more"
         );
-        let path = field.map_or_else(|| (kept.path)().fields(STORAGE), FieldPath::from);
+        let path = field.map_or_else(|| (kept.path)().size(), FieldPath::from);
         report.error(path, Reason::Forbidden, format!("{old_text} {new_text}"), message);
     }
 }
@@ -301,6 +300,12 @@ impl<'v> Volume<'v> {
         }
     }
 
+    /// True if the volume has the class that etcd and the backups of a cluster inherit.
+    fn inherits_class(&self, view: &View<'_>) -> bool {
+        let class = self.claim.storage_class_name.as_deref();
+        !matches!(self.identity, VolumeIdentity::Pool { .. }) && class == view.spec().shared_class()
+    }
+
     /// True for a backup volume.
     pub fn is_for_backups(&self) -> bool {
         matches!(self.identity, VolumeIdentity::Backup { .. })
@@ -402,8 +407,7 @@ impl Volumes for View<'_> {
             for pool in &group.pools {
                 let Some(volume) = pool_volume(database, group, pool) else { continue };
                 if self.knows_name(database, pool) {
-                    let has_claim = |member: &ShortPool| member.data_volume_claim_template.is_some();
-                    visit(&|| database.block_path(pool, has_claim).field(CLAIM), volume);
+                    visit(&|| database.claim_path(pool), volume);
                 }
             }
         }
@@ -474,7 +478,7 @@ fn pool_volume<'v>(
         shard: None,
         pool: &pool.name,
     };
-    Some(Volume { identity, claim: pool.fields.data_volume_claim_template? })
+    Some(Volume { identity, claim: pool.claim()? })
 }
 
 fn backup_volume<'v>(identity: VolumeIdentity<'v>, backup: &'v Backup) -> Option<Volume<'v>> {

@@ -68,7 +68,7 @@ fn missing_gateway(view: &View<'_>, database: &Database<'_>) -> Option<String> {
         return None;
     }
     database.groups.iter().find_map(|group| {
-        let preferred = spec.pools.iter().find(|entry| entry.primary.is_some()).map(|entry| &*entry.cell);
+        let preferred = group.pools.iter().find(|pool| pool.is_primary()).map(|pool| pool.cell);
         let name = preferred.or(group.pools.first().map(|pool| pool.cell))?;
         let cell = cluster.cells.templates.iter().find(|cell| cell.name == name)?;
         (!runs_gateways(cluster, cell, view.are_units(database, group).then_some(spec))).then(|| {

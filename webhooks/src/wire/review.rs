@@ -11,7 +11,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::document::object::Object;
-use crate::fast::json::{Json, Parsed};
+use crate::json::{Json, Parsed};
 use crate::report::{Cause, Reason};
 
 /// The supported `apiVersion` of reviews.

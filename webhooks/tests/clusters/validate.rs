@@ -154,12 +154,12 @@ fn consequences_are_the_first_warnings() {
     struct Restart;
     impl Impact for Restart {
         fn consequences(&self, _: &MultigresCluster, _: &MultigresCluster, _: &dyn Lookup) -> Vec<String> {
-            vec!["users_db/0-inf: 6 pods restart".to_owned()]
+            vec!["users_db: 6 pods restart".to_owned()]
         }
     }
     let cx = Context { impact: Some(&Restart), ..Context::OFFLINE };
     let paused = edited(sample(), &[("/spec/paused", json!(true))]);
-    assert_eq!(judge(&paused, Some(&sample()), &cx).warnings[0].message, "users_db/0-inf: 6 pods restart");
+    assert_eq!(judge(&paused, Some(&sample()), &cx).warnings[0].message, "users_db: 6 pods restart");
     assert!(judge(&paused, None, &cx).warnings.iter().all(|warning| !warning.message.contains("restart")));
 }
 

@@ -49,7 +49,7 @@ pub const CREATED: &[Warned] = &[
     (
         "W45",
         |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "certificate"}}),
-        "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc to it, and acknowledge W45",
+        "direct clients get the certificate of multiGateway.tls: add the name *.NAMESPACE.svc, or set tls of the database",
         |c| database(c, 0)["spec"]["connection"] = json!("Direct"),
     ),
     (
@@ -163,7 +163,7 @@ pub const CREATED: &[Warned] = &[
     (
         "W03",
         |c| *images(c) = json!({"postgres": "example.com/postgres:14.9"}),
-        "image \"example.com/postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 18 (\"short\")",
+        "image \"example.com/postgres:14.9\" is PostgreSQL 14; Multigres needs 15 to 19 (\"short\")",
         |c| *images(c) = json!({"postgres": "example.com/postgres:15.3"}),
     ),
     (
@@ -171,21 +171,6 @@ pub const CREATED: &[Warned] = &[
         |c| topology(c)["managedSpec"] = json!({"image": "k8s.gcr.io/etcd:3.5.9-0"}),
         "image \"k8s.gcr.io/etcd:3.5.9-0\" lacks /livez: etcd is restarted forever; use 3.5.11 or later",
         |c| topology(c)["managedSpec"] = json!({"image": "quay.io/coreos/etcd:v3.5.17"}),
-    ),
-    (
-        "W04",
-        |c| c["spec"]["admin"] = json!({"managed": false, "spec": {"replicas": 2}}),
-        "admin.spec is ignored: admin.managed is false",
-        |c| c["spec"]["admin"] = json!({"managed": false}),
-    ),
-    (
-        "W04",
-        |c| {
-            topology(c)["external"] = json!({"address": "etcd:2379"});
-            topology(c)["managed"] = json!(true);
-        },
-        "globalTopoServer.managed is true, but external is set",
-        |c| topology(c)["external"] = json!({"address": "etcd:2379"}),
     ),
     (
         "W04",
@@ -205,28 +190,19 @@ pub const CREATED: &[Warned] = &[
     (
         "W25",
         |c| pool(c, 0)["replicas"] = json!(11),
-        "\"full/default\" has 12 instances, but only 10 standbys can follow a primary: raise max_wal_senders",
+        "\"full\" has 12 instances, but only 10 standbys can follow a primary: raise max_wal_senders",
         |c| pool(c, 0)["replicas"] = json!(10),
     ),
-    ("W35", nothing, "use three cells: writes of \"short/default\" can stop with cell \"zone-a\"", |c| {
+    ("W35", nothing, "use three cells: writes of \"short\" can stop with cell \"zone-a\"", |c| {
         push(&mut c["spec"]["cells"]["templates"], json!({"name": "zone-c", "spec": {}}));
         let volume = volume(c).clone();
         let one = |cell, role: &str| json!({"cell": cell, role: {"dataVolumeClaimTemplate": volume}});
         *entries(c) = json!([one("zone-a", "primary"), one("zone-b", "replica"), one("zone-c", "replica")]);
     }),
     (
-        "W36",
-        |c| {
-            one_cell(c);
-            c["spec"]["orchestrator"] = json!({"spec": {"replicas": 1}});
-        },
-        "no failover if the operator and the only orchestrator fail with the primary",
-        one_cell,
-    ),
-    (
         "W06",
         nothing,
-        "writes stop while one instance is down: only 2 can become primary in \"full/default\"",
+        "writes stop while one instance is down: only 2 can become primary in \"full\"",
         more_instances,
     ),
     (
@@ -236,13 +212,10 @@ pub const CREATED: &[Warned] = &[
         nothing,
     ),
     (
-        "W09",
-        |c| {
-            without(&mut c["spec"], "databases");
-            c["spec"]["cells"]["templates"].as_array_mut().unwrap().pop();
-        },
-        "only one cell: the cluster fails with cell \"zone-a\"",
-        nothing,
+        "W56",
+        |c| cell(c)["spec"]["podAnnotations"] = json!({"linkerd.io/inject": "enabled"}),
+        "a service mesh breaks restores and probes; leave the pods out of it",
+        |c| cell(c)["spec"]["podAnnotations"] = json!({"linkerd.io/inject": "disabled"}),
     ),
     (
         "W10",
@@ -336,12 +309,6 @@ pub const CREATED: &[Warned] = &[
     ),
     (
         "W11",
-        |c| c["spec"]["databases"]["backupServer"] = json!(false),
-        "no spec.backup: each shard needs a 27Gi ReadWriteMany volume of the default StorageClass",
-        backed_up,
-    ),
-    (
-        "W11",
         |c| c["spec"]["databases"]["backupVolumeSize"] = json!("1Gi"),
         "1Gi is too small for 7 full backups; set databases.backupVolumeSize to 27Gi",
         nothing,
@@ -403,13 +370,13 @@ pub const CREATED: &[Warned] = &[
                 c["spec"]["cells"]["templates"][index]["spec"]["placement"] = json!({"zone": zone});
             }
         },
-        "use [\"ReadWriteMany\"] for backups of \"short/default\": one node has the volume, but pods run in zones \"eu-a\"",
+        "use [\"ReadWriteMany\"] for backups of \"short\": one node has the volume, but pods run in zones \"eu-a\"",
         backed_up,
     ),
     (
         "P06",
         |c| parameters::set(c, &json!({"max_wal_size": "8GB"})),
-        "\"short/default\": WAL may take 9216MB of a volume of 10Gi: lower max_wal_size or max_slot_wal_keep_size",
+        "\"short\": WAL may take 9216MB of a volume of 10Gi: lower max_wal_size or max_slot_wal_keep_size",
         |c| parameters::set(c, &json!({"max_wal_size": "2GB"})),
     ),
     (
@@ -418,7 +385,7 @@ pub const CREATED: &[Warned] = &[
             parameters::set(c, &json!({"work_mem": "256MB"}));
             entries(c)[0]["primary"]["postgres"] = json!({"resources": {"limits": {"memory": "4Gi"}}});
         },
-        "\"short/default\": PostgreSQL may need",
+        "\"short\": PostgreSQL may need",
         |c| parameters::set(c, &json!({"work_mem": "256MB"})),
     ),
     (

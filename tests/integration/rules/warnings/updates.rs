@@ -49,12 +49,6 @@ pub const CHANGED: &[Warned] = &[
         |c| push(&mut database(c, 0)["spec"]["roles"], json!({"name": "reports", "access": "readOnly"})),
     ),
     (
-        "L04",
-        |c| cell(c)["spec"]["multiGateway"]["tls"] = json!({"secretRef": {"name": "gateway"}}),
-        "MultiCell sound-zone-a: the certificate in Secret gateway expires on 2026-01-16 at 03:04 UTC",
-        nothing,
-    ),
-    (
         "W38",
         |c| *images(c) = json!({"postgres": "postgres:17.7-bookworm"}),
         "may sort text differently; the rollout then needs acceptCollationChange: true",

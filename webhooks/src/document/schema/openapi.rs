@@ -22,7 +22,6 @@ pub enum Strictness {
 pub(crate) struct OpenApi {
     #[serde(rename = "type")]
     pub type_: Option<String>,
-    pub format: Option<String>,
     pub nullable: bool,
     #[serde(rename = "enum")]
     pub options: Option<Vec<Value>>,
@@ -34,15 +33,7 @@ pub(crate) struct OpenApi {
     pub values: Option<Box<OpenApi>>,
     pub items: Option<Box<OpenApi>>,
     pub max_items: Option<usize>,
-    pub max_properties: Option<usize>,
-    pub min_length: Option<usize>,
-    pub max_length: Option<usize>,
     pub minimum: Option<f64>,
-    pub maximum: Option<f64>,
-    #[serde(rename = "x-kubernetes-int-or-string")]
-    pub int_or_string: bool,
-    #[serde(rename = "x-kubernetes-preserve-unknown-fields")]
-    pub preserves_unknown_fields: bool,
     #[serde(rename = "x-kubernetes-list-map-keys")]
     list_keys: Vec<String>,
 }

@@ -12,10 +12,10 @@ use jsonschema::paths::{Location, LocationSegment};
 use jsonschema::{ValidationError, Validator};
 use serde_json::{Map, Value};
 
-use crate::document::path::FieldPath;
+use crate::document::path::{FieldPath, Path};
 use crate::document::schema::normalize::integer;
 use crate::document::schema::openapi::OpenApi;
-use crate::fast::json::Json;
+use crate::json::Json;
 use crate::report::{self, Cause, Reason};
 
 /// Message for a field that does not exist in the schema.
@@ -67,24 +67,26 @@ pub(super) fn overlong(schema: &OpenApi, json: Json<'_>, path: &FieldPath) -> Op
 /// Finds duplicate keys in lists.
 pub(super) fn of_lists(schema: &OpenApi, object: &Value) -> Vec<Violation> {
     let mut found = Vec::new();
-    repeated_keys(schema, object, &FieldPath::default(), &mut found);
+    if let Some((schema, spec)) = schema.property("spec").zip(object.get("spec")) {
+        repeated_keys(schema, spec, &Path::new("spec"), &mut found);
+    }
     found
 }
 
-fn repeated_keys(schema: &OpenApi, value: &Value, path: &FieldPath, found: &mut Vec<Violation>) {
+fn repeated_keys(schema: &OpenApi, value: &Value, path: &Path<'_>, found: &mut Vec<Violation>) {
     match value {
         Value::Object(fields) => {
             for (name, value) in fields {
                 if let Some(schema) = schema.property(name).filter(|_| value.is_object() || value.is_array())
                 {
-                    repeated_keys(schema, value, &path.clone().field(name), found);
+                    repeated_keys(schema, value, &path.field(name), found);
                 }
             }
         }
         Value::Array(values) => {
             let mut seen = HashMap::new();
             for (index, value) in values.iter().enumerate() {
-                let item = || path.clone().item(index, name_of(value));
+                let item = path.item(index, name_of(value));
                 let key = schema.list_key().and_then(|key| Some((key, value.get(key)?.as_str()?)));
                 if let Some((field, key)) = key {
                     // The API server reports each duplicate key only once.
@@ -92,7 +94,7 @@ fn repeated_keys(schema: &OpenApi, value: &Value, path: &FieldPath, found: &mut 
                     *times += 1;
                     if *times == 2 {
                         found.push(Violation {
-                            path: item().field(field),
+                            path: FieldPath::from(&item.field(field)),
                             reason: Reason::Duplicate,
                             message: format!("Duplicate value: {}", report::quote(key)),
                             unusable: false,
@@ -103,7 +105,7 @@ fn repeated_keys(schema: &OpenApi, value: &Value, path: &FieldPath, found: &mut 
                 if let Some(schema) =
                     schema.items.as_deref().filter(|_| value.is_object() || value.is_array())
                 {
-                    repeated_keys(schema, value, &item(), found);
+                    repeated_keys(schema, value, &item, found);
                 }
             }
         }
@@ -167,13 +169,9 @@ fn explain(error: &ValidationError<'_>, path: &FieldPath) -> Vec<(u8, Violation)
         ValidationErrorKind::Type { kind } => {
             let (expected, actual) = (expected_types(kind), type_of(value));
             let message = format!("Invalid value: {actual:?}: must be of type {expected}: {actual:?}");
-            let is_rule = |text: &str| text.starts_with("host") || text.starts_with("local ");
-            let advice = if expected == "object" && value.as_str().is_some_and(is_rule) {
-                "; write a line of pg_hba.conf as {type: host, roles: [app], address: 10.0.0.0/8, method: scram-sha-256}"
-            } else {
-                advice_on_quotes(&expected, value)
-            };
-            vec![(0, violation(Reason::TypeInvalid, with_advice(message, advice)))]
+            let advice =
+                super::hints::for_type(path, &expected, value).map_or_default(|hint| format!("; {hint}"));
+            vec![(0, violation(Reason::TypeInvalid, with_advice(message, &advice)))]
         }
         ValidationErrorKind::Format { format } => {
             let shown = report::display(value);
@@ -212,17 +210,6 @@ fn explain(error: &ValidationError<'_>, path: &FieldPath) -> Vec<(u8, Violation)
         ValidationErrorKind::Maximum { limit } => vec![(2, out_of_bounds("less", limit))],
         ValidationErrorKind::Minimum { limit } => vec![(2, out_of_bounds("greater", limit))],
         _ => vec![(2, invalid(error.to_string()))],
-    }
-}
-
-/// Advice for a value whose type is wrong only because of extra or missing quotes.
-fn advice_on_quotes(expected: &str, value: &Value) -> &'static str {
-    let expects = |type_: &str| expected.split(',').any(|other| other == type_);
-    match value {
-        Value::Bool(_) | Value::Number(_) if expects("string") => "; write it in quotes",
-        Value::String(text) if expects("integer") && text.parse::<i64>().is_ok() => "; remove the quotes",
-        Value::String(text) if expects("boolean") && text.parse::<bool>().is_ok() => "; remove the quotes",
-        _ => "",
     }
 }
 

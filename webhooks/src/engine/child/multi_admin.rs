@@ -22,7 +22,7 @@ impl ChildFields for MultiAdminSpec {
         visit(&Path::new("spec"), pods!(self, &["multiadmin"]));
     }
 
-    fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
+    fn each_field(&self, visit: Visit<'_>) {
         container(&Path::new("spec"), Some(&self.image), Some(&self.resources), visit);
     }
 }

@@ -31,7 +31,7 @@ impl ChildFields for MultiCellSpec {
         visit(&Path::new("spec"), pods!(self, &["multigateway"]));
     }
 
-    fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
+    fn each_field(&self, visit: Visit<'_>) {
         let path = Path::new("spec");
         visit(&path.field("cell"), Field::CellName(&self.cell));
         if let Some(cell) = &self.readers_cell {

@@ -44,7 +44,7 @@ impl ChildFields for MultiOrchSpec {
         visit(&Path::new("spec"), pods);
     }
 
-    fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
+    fn each_field(&self, visit: Visit<'_>) {
         let path = Path::new("spec");
         container(&path, Some(&self.image), Some(&self.resources), visit);
         unit(&path, self.unit.as_deref(), visit);

@@ -55,7 +55,7 @@ impl ChildFields for MultiShardSpec {
         }
     }
 
-    fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
+    fn each_field(&self, visit: Visit<'_>) {
         let path = Path::new("spec");
         visit(&path.field("database"), Field::DatabaseName(&self.database));
         visit(&path.field("tableGroup"), Field::TableGroupName(&self.table_group));
@@ -78,7 +78,7 @@ impl ChildFields for MultiShardSpec {
     }
 }
 
-fn each_of_pool<'a>(path: &Path<'_>, pool: &'a ShardPool, visit: Visit<'_, 'a>) {
+fn each_of_pool(path: &Path<'_>, pool: &ShardPool, visit: Visit<'_>) {
     visit(&path.field("name"), Field::PoolName(&pool.name));
     visit(&path.field("cell"), Field::CellName(&pool.cell));
     claim(path, Some(&pool.data_volume_claim_template), visit);

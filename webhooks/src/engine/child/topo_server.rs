@@ -26,7 +26,7 @@ impl ChildFields for TopoServerSpec {
         visit(&Path::new("spec"), pods!(self, &["etcd"]));
     }
 
-    fn each_field<'a>(&'a self, visit: Visit<'_, 'a>) {
+    fn each_field(&self, visit: Visit<'_>) {
         let path = Path::new("spec");
         if let Some(cell) = &self.cell {
             visit(&path.field("cell"), Field::CellName(cell));

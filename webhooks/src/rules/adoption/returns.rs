@@ -63,9 +63,8 @@ fn problems(
         return Vec::new();
     };
     let (new, old) = (json!(wanted), json!(same));
-    let causes = crate::fast::json::of(&new, |new| {
-        crate::fast::json::of(&old, |old| conflicts::<MultiShard>(new, old, cx))
-    });
+    let causes =
+        crate::json::of(&new, |new| crate::json::of(&old, |old| conflicts::<MultiShard>(new, old, cx)));
     let causes = causes.into_iter().chain(other_initdb(&same.spec, &wanted.spec));
     causes.map(|cause| format!("{} {}", cause.field, cause.message)).collect()
 }

@@ -124,6 +124,12 @@ pub(super) fn doubtful_server(path: &Path<'_>, s3: &S3Backup, report: &mut Repor
         }
         return;
     };
+    if s3.credentials_secret_ref.is_none()
+        && s3.server("").is_some_and(|it| !it.host.contains(".amazonaws.com"))
+    {
+        let message = "the pods have no credentials for a store outside of AWS; set credentialsSecretRef";
+        report.warn_once(path, message.to_owned());
+    }
     let host = url.split_once("://").map_or(url.as_str(), |(_, host)| host).to_ascii_lowercase();
     let rest = host.strip_prefix(&s3.bucket).and_then(|rest| rest.strip_prefix('.'));
     // A Service may have the name of its bucket.
@@ -278,14 +284,16 @@ mod tests {
         );
         let in_host =
             "the endpoint names the bucket too; \"fra1.example\" may be meant (spec.backup.s3.endpoint)";
+        let keys = "the pods have no credentials for a store outside of AWS; set credentialsSecretRef (spec.backup.s3)";
         let region = "\"ch-gva-2\" does not look like a region of AWS; set endpoint (spec.backup.s3.region)";
         create(
             "W40",
             &[
                 (at("backups", "eu-central-1", json!(null)), &[]),
                 (at("backups", "ch-gva-2", json!(null)), &[region]),
-                (at("backups", "fra1", json!("https://backups.fra1.example")), &[in_host]),
-                (at("minio", "r", json!("minio.infra.svc:9000")), &[]),
+                (at("backups", "fra1", json!("https://backups.fra1.example")), &[in_host, keys]),
+                (at("minio", "r", json!("minio.infra.svc:9000")), &[keys]),
+                (at("b.c", "eu-west-1", json!("s3.eu-west-1.amazonaws.com")), &[]),
             ],
         );
     }

@@ -165,6 +165,7 @@ impl FieldSource<'_> {
         let groups = self.database().map_or_else(Vec::new, |database| table_groups(&database.spec));
         match groups.iter().find(|source| source.name == group).and_then(|source| source.index) {
             Some(index) => format!("{template}.tableGroups[{index}].shardTemplate.pools"),
+            None if self.database().is_some_and(|it| it.spec.is_short()) => format!("{template}.instances"),
             None => format!("{template}.pools"),
         }
     }
@@ -172,6 +173,23 @@ impl FieldSource<'_> {
     fn pool(&self, template: &str, index: usize, path: &[FieldStep<'_>]) -> String {
         let Some(origin) = self.pool_origin(index) else { return self.pools(template) };
         let (entry, member) = match origin {
+            Origin::Short { .. } => {
+                let is_reader = self.text(&format!("/pools/{index}/type")) == "readOnly";
+                return match path {
+                    [Field("replicas")] if is_reader => format!("{template}.readReplicas"),
+                    [Field("replicas")] => format!("{template}.instances"),
+                    [Field("dataVolumeClaimTemplate"), Field("resources"), ..] => {
+                        format!("{template}.storage")
+                    }
+                    [Field("dataVolumeClaimTemplate"), Field("storageClassName" | "growUpTo")]
+                    | [Field("postgres"), Field("resources"), ..] => join(template, &path[1..]),
+                    [Field(name), Field("image")] => format!("{template}.images.{name}"),
+                    [Field("placement" | "podLabels" | "podAnnotations" | "serviceAccountName"), ..] => {
+                        join(template, path)
+                    }
+                    _ => template.to_owned(),
+                };
+            }
             Origin::Primary { entry } => (entry, "primary"),
             Origin::Replica { entry } => (entry, "replica"),
             Origin::Pool { group, pool } => {
@@ -204,6 +222,7 @@ impl FieldSource<'_> {
         let Some(database) = self.database() else { return false };
         let spec = &database.spec;
         match origin {
+            Origin::Short { .. } => None,
             Origin::Primary { entry } => spec.pools[entry].primary.as_ref().map(|member| &member.multipooler),
             Origin::Replica { entry } => spec.pools[entry].replica.as_ref().map(|member| &member.multipooler),
             Origin::Pool { group, pool } => {

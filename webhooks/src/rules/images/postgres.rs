@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use multigres_crds::defaults;
-use multigres_crds::resolve::{PoolSource, postgres_image};
+use multigres_crds::resolve::{PoolSource, libraries_of_cloudnativepg, postgres_image};
 use multigres_crds::v1alpha1::{DatabaseImages, DatabaseTemplateSpec, MultigresClusterSpec};
 
 use super::Reference;
@@ -69,6 +69,12 @@ impl<'a> PostgresImage<'a> {
         self.shown()?.1
     }
 
+    /// True if the tag moves to each new minor version, and no digest pins it.
+    pub fn follows_minor_versions(&self) -> bool {
+        let lacks_minor = self.shown().map_or(self.is_official(), |(_, minor)| minor.is_none());
+        lacks_minor && !self.is_prerelease() && !self.name.contains('@')
+    }
+
     /// True if the tag shows a version before the release of its major version.
     pub fn is_prerelease(&self) -> bool {
         let mut parts = self.reference().tag().unwrap_or_default().split(['-', '_']);
@@ -82,9 +88,9 @@ impl<'a> PostgresImage<'a> {
         self.reference().is_official_postgres()
     }
 
-    /// True if the image certainly has only the libraries and extensions that come with PostgreSQL.
-    pub fn is_plain(&self) -> bool {
-        self.is_official() || self.tag_of_cloudnativepg().is_some_and(|tag| tag.contains("-minimal"))
+    /// The libraries and extensions that the image has in addition to those of PostgreSQL, if all of them are known.
+    pub fn further_libraries(&self) -> Option<&'static [&'static str]> {
+        if self.is_official() { Some(&[]) } else { libraries_of_cloudnativepg(self.name) }
     }
 
     fn tag_of_cloudnativepg(&self) -> Option<&'a str> {

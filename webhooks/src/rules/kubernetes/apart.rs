@@ -32,13 +32,13 @@ pub(super) fn of_cluster(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
                  another topologyKey, for example kubernetes.io/hostname",
                 quote(value)
             );
-            report.error(database.pool_path(pool).field("replicas"), Reason::Invalid, replicas, message);
+            report.error(database.count_path(pool), Reason::Invalid, replicas, message);
         }
     }
 }
 
 /// Labels of the instances of a pool, in its first shard.
-fn labels_of(
+pub(super) fn labels_of(
     cluster: &str,
     database: &str,
     group: &TableGroupSource<'_>,
@@ -69,14 +69,14 @@ fn only_place(placement: &Placement, labels: impl Fn() -> StringMap) -> Option<(
 }
 
 /// The required terms of the pod anti-affinity.
-fn keeping_apart(placement: &Placement) -> &[PodAffinityTerm] {
+pub(super) fn keeping_apart(placement: &Placement) -> &[PodAffinityTerm] {
     let anti = placement.affinity.as_ref().and_then(|affinity| affinity.pod_anti_affinity.as_ref());
     anti.and_then(|anti| anti.required_during_scheduling_ignored_during_execution.as_deref())
         .unwrap_or_default()
 }
 
 /// True if a term certainly selects pods with these labels in their own namespace.
-fn is_about(term: &PodAffinityTerm, labels: &StringMap) -> bool {
+pub(super) fn is_about(term: &PodAffinityTerm, labels: &StringMap) -> bool {
     let lists = [&term.namespaces, &term.match_label_keys, &term.mismatch_label_keys];
     lists.into_iter().flatten().all(Vec::is_empty)
         && term.namespace_selector.is_none()

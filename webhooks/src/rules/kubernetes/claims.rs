@@ -13,7 +13,6 @@ pub(super) fn check(path: &Path<'_>, claim: &VolumeClaimTemplate, report: &mut R
 
 /// Checks a volume. `usual` is the access mode that its use needs.
 fn check_volume(path: &Path<'_>, claim: &VolumeClaimTemplate, usual: AccessMode, report: &mut Reporter<'_>) {
-    class(&path.field("storageClassName"), claim.storage_class_name.as_deref(), report);
     let modes = &claim.access_modes;
     if !modes.is_empty() && modes.iter().all(|mode| *mode == AccessMode::ReadOnlyMany) {
         let usual = usual.as_str();
@@ -38,9 +37,9 @@ pub(super) fn of_backup(path: &Path<'_>, backup: &Backup, report: &mut Reporter<
     }
 }
 
-pub(super) fn class(path: &Path<'_>, name: Option<&str>, report: &mut Reporter<'_>) {
+pub(super) fn class(path: &Path<'_>, name: &str, report: &mut Reporter<'_>) {
     // An empty name requests a volume without a class.
-    if let Some(name) = name.filter(|name| !name.is_empty()) {
+    if !name.is_empty() {
         object_name(path, name, report);
     }
 }

@@ -51,7 +51,8 @@ fn of_placements(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     check_total(&path, placements, report);
     cx.new.each_database(|path, database| {
         for group in &database.groups {
-            let path = path.field(if group.index.is_some() { "spec.tableGroups" } else { "spec.pools" });
+            let form = if database.template.spec.is_short() { "spec.placement" } else { "spec.pools" };
+            let path = path.field(if group.index.is_some() { "spec.tableGroups" } else { form });
             check_total(&path, group.pools.iter().map(|pool| pool_placement(spec, pool)), report);
         }
     });

@@ -28,6 +28,7 @@ pub(super) enum Accepted {
 const LIBRARIES: Accepted =
     Text(are_libraries, "is not a list of libraries", "pg_stat_statements, auto_explain");
 const NAMES: Accepted = Text(|value| names(value).is_some(), "is not a list of names", "a, b");
+const ZONE: Accepted = Text(is_time_zone, "is not the current name of a time zone", "America/Los_Angeles");
 const CHECKS: Accepted =
     ListOf(&["all", "none", "shadowed_variables", "strict_multi_assignment", "too_many_rows"]);
 const ORDERS: &[&str] = &["DMY", "Euro", "European", "MDY", "US", "NonEuro", "NonEuropean", "YMD"];
@@ -51,6 +52,7 @@ const BY_POSTGRES: &[(&str, Accepted)] = &[
     ("multixact_member_buffers", MultipleOf(16.0)),
     ("multixact_offset_buffers", MultipleOf(16.0)),
     ("notify_buffers", MultipleOf(16.0)),
+    ("output_plugin_libraries", LIBRARIES),
     ("plpgsql.extra_errors", CHECKS),
     ("plpgsql.extra_warnings", CHECKS),
     ("restrict_nonsystem_relation_kind", ListOf(&["foreign-table", "view"])),
@@ -73,10 +75,7 @@ const BY_MULTIGRES: &[(&str, &[(&str, Accepted)])] = &[
     ("container runtimes forbid io_uring", &[("io_method", OneOf(&["sync", "worker"]))]),
     ("not every volume supports it", &[("debug_io_direct", OneOf(&[""]))]),
     ("the libraries of the image would not be found", &[("dynamic_library_path", OneOf(&["$libdir"]))]),
-    (
-        "not every image has it",
-        &[("log_timezone", Text(is_time_zone, "is not a known time zone", "Europe/Berlin"))],
-    ),
+    ("not every image has it", &[("log_timezone", ZONE), ("TimeZone", ZONE)]),
     (
         "the log must be in the data directory",
         &[
@@ -177,9 +176,9 @@ pub(super) fn by_postgres(parameter: &str) -> Option<&'static Accepted> {
     among(BY_POSTGRES, parameter)
 }
 
-/// The values with which Multigres can work, and the reason against others.
-pub(super) fn by_multigres(parameter: &str) -> Option<(&'static Accepted, &'static str)> {
-    BY_MULTIGRES.iter().find_map(|(why, parameters)| Some((among(parameters, parameter)?, *why)))
+/// Each limit on the values with which Multigres can work, and its reason.
+pub(super) fn by_multigres(parameter: &str) -> impl Iterator<Item = (&'static Accepted, &'static str)> {
+    BY_MULTIGRES.iter().filter_map(move |(why, parameters)| Some((among(parameters, parameter)?, *why)))
 }
 
 fn among(table: &'static [(&str, Accepted)], parameter: &str) -> Option<&'static Accepted> {
@@ -240,7 +239,7 @@ fn is_time_zone(name: &str) -> bool {
 
 /// True for a time zone whose clocks differ from UTC by whole hours.
 fn has_whole_hours(name: &str) -> bool {
-    is_time_zone(name) && !is_among(PARTS_OF_HOURS, name)
+    !is_among(PARTS_OF_HOURS, name)
 }
 
 fn is_among(names: &str, name: &str) -> bool {

@@ -1,8 +1,8 @@
 //! Parameters and libraries that servers of each major version of PostgreSQL know.
 //!
-//! `make e2e ONLY=parameters,proposal UPDATE=1` writes the files for 15, 17 and 18 from real servers. That for 16 and that
-//! of the extensions have the same columns of `pg_settings`: the name, the type, the context, the unit, the bounds, and
-//! the options. `tests/differential/` gives all of them to real servers.
+//! `servers.tsv` has columns of `pg_settings`: the name, the type, the context, the unit, the bounds and the options. The last
+//! one lists the major versions. `make e2e ONLY=parameters,proposal UPDATE=1` writes the lines of 15, 17 and 18 from real
+//! servers, and with `POSTGRES=19 ONLY=parameters_reach` those of 19. `extensions.tsv` applies to all versions. `tests/differential/` gives both files to real servers.
 
 use std::collections::HashMap;
 
@@ -12,9 +12,14 @@ use super::value::Parameter;
 use crate::lazy::Lazy;
 
 /// Parameters that a minor version has added, with the major and the minor version.
-const LATER: [(&str, u32, u32); 4] = [
+const LATER: [(&str, u32, u32); 9] = [
     ("file_extend_method", 16, 12),
     ("file_extend_method", 17, 8),
+    ("file_extend_method", 18, 2),
+    ("output_plugin_libraries", 15, 19),
+    ("output_plugin_libraries", 16, 15),
+    ("output_plugin_libraries", 17, 11),
+    ("output_plugin_libraries", 18, 6),
     ("restrict_nonsystem_relation_kind", 15, 8),
     ("restrict_nonsystem_relation_kind", 16, 4),
 ];
@@ -24,14 +29,7 @@ const NOT_IN_15: &str = "auto_explain.log_parameter_max_length";
 /// The major version of the default image.
 const DEFAULT_MAJOR: u32 = 17;
 
-static SERVERS: Lazy<[Server; 4]> = Lazy::new(|| {
-    [
-        Server::read(15, include_str!("15.tsv")),
-        Server::read(16, include_str!("16.tsv")),
-        Server::read(17, include_str!("17.tsv")),
-        Server::read(18, include_str!("18.tsv")),
-    ]
-});
+static SERVERS: Lazy<[Server; 5]> = Lazy::new(|| [15, 16, 17, 18, 19].map(Server::read));
 
 /// Reads the files.
 pub(crate) fn warm() {
@@ -60,13 +58,17 @@ impl Server {
         SERVERS.iter().find(|server| server.major == major.unwrap_or(DEFAULT_MAJOR)).unwrap_or(newest)
     }
 
-    fn read(major: u32, file: &'static str) -> Self {
+    fn read(major: u32) -> Self {
+        let rows = include_str!("servers.tsv").lines().filter_map(|line| line.rsplit_once('\t'));
+        let lines = rows
+            .filter(|(_, majors)| majors.split(' ').any(|it| it.parse() == Ok(major)))
+            .map(|(line, _)| line);
         let of_extensions =
             include_str!("extensions.tsv").lines().filter(|line| major > 15 || !line.starts_with(NOT_IN_15));
-        let libraries = file.lines().filter_map(|line| Some(line.split_once("\tlibrary\t")?.0)).collect();
+        let libraries = lines.clone().filter_map(|line| Some(line.split_once("\tlibrary\t")?.0)).collect();
         Self {
             major,
-            parameters: file.lines().chain(of_extensions).filter_map(Parameter::read).collect(),
+            parameters: lines.chain(of_extensions).filter_map(Parameter::read).collect(),
             libraries,
         }
     }
@@ -107,7 +109,7 @@ mod tests {
 
     #[test]
     fn every_supported_version_has_parameters() {
-        for (major, expected) in [(Some(15), 15), (Some(16), 16), (Some(17), 17), (None, 17), (Some(99), 18)]
+        for (major, expected) in [(Some(15), 15), (Some(16), 16), (Some(17), 17), (None, 17), (Some(99), 19)]
         {
             let server = Server::of(major);
             assert_eq!(server.major, expected);

@@ -69,10 +69,7 @@ fn parameter_names_are_checked() {
                     "its extension has no parameter \"pg_stat_statements.trak\"; did you mean \"pg_stat_statements.track\"?",
                 ],
             ),
-            (
-                own(&json!({"cron.timezone": "UTC"})),
-                &["parameter \"cron.timezone\" of an extension is not checked"],
-            ),
+            (own(&json!({"cron.timezone": "UTC"})), &[]),
             (own(&json!({"a.b.c": "1"})), &[&format!("NotSupported {OWN}[a.b.c]")]),
             (vec![edit("/spec/databases", "/postgresql", json!({"parameters": {"x": 1}}))], &[]),
         ],
@@ -178,7 +175,7 @@ fn parameters_managed_by_multigres_are_found() {
         assert_eq!(owner(name), expected, "{name}");
     }
     let known = |name: &str| {
-        Server::of(None).names().chain(Server::of(Some(15)).names()).any(|known| known.starts_with(name))
+        Server::of(Some(19)).names().chain(Server::of(Some(15)).names()).any(|known| known.starts_with(name))
     };
     for (name, _) in OWNED {
         assert!(known(name), "{name}");

@@ -27,7 +27,7 @@ pub(crate) struct Parameter {
     /// The values that PostgreSQL accepts, if its type and its bounds allow more.
     checked: Option<&'static Accepted>,
     /// The values with which Multigres can work, and the reason against others.
-    usable: Option<(&'static Accepted, &'static str)>,
+    usable: Vec<(&'static Accepted, &'static str)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -66,7 +66,9 @@ impl Parameter {
         };
         let unit = unit.strip_prefix('8').map_or((1.0, unit), |unit| (8.0, unit));
         let bounds = (least.parse().unwrap_or(f64::MIN), most.parse().unwrap_or(f64::MAX));
-        let usable = accepted::by_multigres(name).or((most == ALL_PROCESSES).then_some(accepted::PROCESSES));
+        let usable = accepted::by_multigres(name)
+            .chain((most == ALL_PROCESSES).then_some(accepted::PROCESSES))
+            .collect();
         let (needs_restart, checked) = (context == "postmaster", accepted::by_postgres(name));
         Some((name, Self { type_, needs_restart, unit, bounds, options, checked, usable }))
     }
@@ -78,9 +80,11 @@ impl Parameter {
 
     /// Explains why Multigres cannot have a value that PostgreSQL accepts, and what to write instead.
     pub fn obstacle(&self, text: &str) -> Option<String> {
-        let (usable, why) = self.usable?;
-        let (problem, remedy) = self.objection(usable, self.accept(text).ok()?)?;
-        Some(format!("{problem}: {why}; use {remedy}"))
+        let value = self.accept(text).ok()?;
+        self.usable.iter().find_map(|(usable, why)| {
+            let (problem, remedy) = self.objection(usable, value)?;
+            Some(format!("{problem}: {why}; use {remedy}"))
+        })
     }
 
     /// True if PostgreSQL rounds the values.
@@ -140,7 +144,7 @@ impl Parameter {
     }
 
     fn no_number(&self) -> Objection {
-        let (least, most) = match self.usable {
+        let (least, most) = match self.usable.first() {
             Some((Accepted::Between(least, most), _)) => (*least, *most),
             _ => self.bounds,
         };
@@ -281,9 +285,9 @@ mod tests {
             ("TimeZone", "europe/berlin", ""),
             ("TimeZone", "Asia/Kolkata", "is not a time zone of whole hours: poolers"),
             ("log_timezone", "UTC", ""),
-            ("log_timezone", "CET", "is not a known time zone"),
+            ("log_timezone", "CET", "is not the current name"),
             ("log_timezone", "Asia/Kolkata", ""),
-            ("log_timezone", "Asia/Calcutta", "is not a known time zone"),
+            ("log_timezone", "Asia/Calcutta", "is not the current name"),
             ("search_path", "\"$user\", \"a,b\", c's", ""),
             ("search_path", "a b", "is not a list of names"),
             ("shared_preload_libraries", "\"a\", $libdir/b", ""),

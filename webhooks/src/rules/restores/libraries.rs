@@ -1,6 +1,6 @@
 //! Warns about libraries that the source of a restore preloads, and the new database does not.
 
-use multigres_crds::resolve::written_parameter;
+use multigres_crds::resolve::{PRELOADED, implied_libraries, table_groups, written_parameter};
 use multigres_crds::v1alpha1::{DatabaseTemplateSpec, MultigresClusterSpec};
 
 use super::each_restore;
@@ -33,7 +33,8 @@ fn missing_libraries(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 
 /// The names in `shared_preload_libraries` of a database.
 pub(crate) fn preloaded(spec: &MultigresClusterSpec, database: &DatabaseTemplateSpec) -> Vec<String> {
-    let written = written_parameter(spec, database, "shared_preload_libraries");
-    let files = written.and_then(libraries).unwrap_or_default();
-    files.iter().map(|file| library_name(file).to_owned()).collect()
+    let files = written_parameter(spec, database, PRELOADED).and_then(libraries).unwrap_or_default();
+    let pools: Vec<_> = table_groups(database).into_iter().flat_map(|group| group.pools).collect();
+    let names = files.iter().map(|file| library_name(file));
+    names.chain(implied_libraries(spec, database, &pools)).map(str::to_owned).collect()
 }

@@ -97,8 +97,9 @@ fn in_words(range: &RecoverableRange) -> String {
     format!("from {} to {until}", range.from.0)
 }
 
+/// The clock of the operator has whole seconds.
 fn is_future(time: Timestamp, now: &Known<Timestamp>) -> bool {
-    matches!(now, Known::Yes(now) if time > *now)
+    matches!(now, Known::Yes(now) if time.as_second() > now.as_second())
 }
 
 /// The last time to which a source can be restored. None if it is the present, or unknown.

@@ -206,7 +206,8 @@ fn a_backup_volume_for_one_node_causes_a_warning() {
         let spec = json!({"placement": {"zone": zone}});
         vec![edit("/spec/cells/templates", &format!("/{cell}/spec"), spec)]
     };
-    let on_one_node = "use [\"ReadWriteMany\"] for backups of \"short/default\": all 4 instances share a node, and fail with it";
+    let on_one_node =
+        "use [\"ReadWriteMany\"] for backups of \"short\": all 4 instances share a node, and fail with it";
     create(
         "W15",
         &[
@@ -219,7 +220,7 @@ fn a_backup_volume_for_one_node_causes_a_warning() {
             (
                 [backup("ReadWriteOnce"), zone(0, "eu-a"), zone(1, "eu-b")].concat(),
                 &[
-                    "use [\"ReadWriteMany\"] for backups of \"short/default\": one node has the volume, but pods run in \
+                    "use [\"ReadWriteMany\"] for backups of \"short\": one node has the volume, but pods run in \
                      zones \"eu-a\" and \"eu-b\"",
                 ],
             ),

@@ -1,15 +1,19 @@
 //! Refuses changes of the class and the access modes of volumes.
 
+use std::ptr;
+
 use multigres_crds::resolve::{has_backup_server, is_single};
 use multigres_crds::v1alpha1::AccessMode;
 
 use super::{KeptVolume, each_kept_volume, each_kept_volume_of_child};
+use crate::document::path::FieldPath;
 use crate::engine::child::ChildSpec;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ChildContext, ClusterContext, rule};
 use crate::knowledge::lookup::Claim;
 use crate::report::{Reason, quote};
 use crate::rules::corrections::cannot_become_single;
+use crate::rules::text::LONG_FORM;
 
 rule!(
     /// The StorageClass and the access modes of a volume cannot change once its PVC is bound.
@@ -25,7 +29,12 @@ fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
         if !(kept.new.is_for_backups() && single && cannot_become_single(cx, name)) {
             let is_served =
                 cx.new.spec().database(name).is_some_and(|it| has_backup_server(cx.new.spec(), &it.spec));
-            check_class_and_modes(kept, (single, is_served), report);
+            let source = cx.new.spec().class_source().filter(|_| kept.new.inherits_class(&cx.new));
+            let source =
+                cx.new.databases.iter().find(|it| source.is_some_and(|source| ptr::eq(source, it.template)));
+            let is_inherited = cx.old.as_ref().is_some_and(|old| kept.old.inherits_class(old));
+            let origin = source.filter(|_| is_inherited).map(|it| FieldPath::from(&it.path().field("spec")));
+            check_class_and_modes(kept, (single, is_served), origin, report);
         }
     });
 }
@@ -33,12 +42,14 @@ fn class_and_modes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 fn class_and_modes_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let single = matches!(cx.new.spec, ChildSpec::MultiShard(spec) if spec.durability_policy.is_single());
     let is_served = matches!(cx.new.spec, ChildSpec::MultiShard(spec) if spec.backup.is_served());
-    each_kept_volume_of_child(cx, |kept| check_class_and_modes(kept, (single, is_served), report));
+    each_kept_volume_of_child(cx, |kept| check_class_and_modes(kept, (single, is_served), None, report));
 }
 
+/// `origin` is the database from which the volume has its class.
 fn check_class_and_modes(
     kept: &KeptVolume<'_>,
     (single, is_served): (bool, bool),
+    origin: Option<FieldPath>,
     report: &mut Reporter<'_>,
 ) {
     let KeptVolume { new, old, path, .. } = kept;
@@ -55,11 +66,17 @@ fn check_class_and_modes(
         let remedy =
             if kept.all_claims(|claim| !claim.bound) { "name the class" } else { new.other_way(single) };
         let message = format!(
-            "the class of an existing volume cannot change from {} to {}; {remedy} instead",
+            "the class of an existing volume cannot change from {} to {}; {remedy} instead{}",
             name(old_class),
-            name(new_class)
+            name(new_class),
+            if path().is_short() && !single { LONG_FORM } else { "" }
         );
-        report.error(path().field("storageClassName"), Reason::Forbidden, name(new_class), message);
+        report.error(
+            origin.unwrap_or_else(path).field("storageClassName"),
+            Reason::Forbidden,
+            name(new_class),
+            message,
+        );
     }
     let (new_modes, old_modes) = (sorted(&new.claim.access_modes), sorted(&old.claim.access_modes));
     let has_modes = |claim: &Claim| !claim.bound || sorted(&claim.access_modes) == new_modes;

@@ -1,24 +1,16 @@
 //! Completes volume claims, field by field.
 
-use super::pools::is_short;
 use super::{databases, full_pools};
 use crate::defaults;
 use crate::quantity::Quantity;
-use crate::resolve::{default_database, topology_is_managed};
+use crate::resolve::topology_is_managed;
 use crate::v1alpha1::*;
 
-/// The `storageClassName` of the default database, or else of the first one, if that has the short form.
-pub(super) fn shared_class(spec: &MultigresClusterSpec) -> Option<String> {
-    let section = spec.databases.as_ref()?;
-    let default = default_database(spec).and_then(|name| spec.database(name));
-    let database = &default.or(section.templates.first())?.spec;
-    database.storage_class_name.clone().filter(|_| is_short(database))
-}
-
-/// Adds what the claims lack. `class` is that of the volumes of etcd and backups which name none.
-pub(super) fn complete(spec: &mut MultigresClusterSpec, class: Option<&String>) {
-    of_etcds(spec, class);
-    of_backups(spec, class);
+/// Adds what the claims lack.
+pub(super) fn complete(spec: &mut MultigresClusterSpec) {
+    let class = spec.shared_class().map(str::to_owned);
+    of_etcds(spec, class.as_ref());
+    of_backups(spec, class.as_ref());
     for database in databases(&mut spec.databases) {
         for entry in &mut database.pools {
             let primary = entry.primary.as_mut().and_then(|pool| pool.data_volume_claim_template.as_mut());
