@@ -295,3 +295,28 @@ async fn a_copy_that_differs_does_not_take_over_and_can_be_given_up() {
             .contains("SELECT pg_drop_replication_slot('multigres_import_")
     );
 }
+
+#[tokio::test]
+async fn the_copy_starts_again_if_the_slot_of_a_table_is_lost() {
+    let ends = Ends::start("Logical").await;
+    follow(&ends);
+    let slot = ends.record().unwrap().slot.unwrap();
+    let of_table = slot.replace("multigres_import", "pg_1_sync_1");
+    ends.at_source(&format!("select pg_create_physical_replication_slot('{of_table}', true)"));
+    for _ in 0..6 {
+        ends.at_source("select pg_logical_emit_message(true, 'a', 'b'), pg_switch_wal()");
+    }
+    ends.until("the subscription needs no former segment", || {
+        ends.at_source("checkpoint");
+        let kept = format!("select pg_current_wal_lsn() - restart_lsn < 1e6 from pg_replication_slots where slot_name = '{slot}'");
+        ends.at_source(&kept) == "t"
+    });
+    ends.at_source("alter system set max_slot_wal_keep_size = '32MB'");
+    ends.at_source("select pg_reload_conf()");
+    ends.until("only the slot of the table is lost", || {
+        ends.at_source("checkpoint");
+        ends.at_source("select slot_name from pg_replication_slots where wal_status = 'lost'") == of_table
+    });
+    assert!(ends.run(Task::Copy).unwrap_err().1.contains("the copy starts again"));
+    follow(&ends);
+}
