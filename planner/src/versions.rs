@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use multigres_crds::v1alpha1::Standing;
 
-/// How far a version that is being built has come, in all of its shards.
+/// The stage that all shards of a new version have reached.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Progress {
     /// It lacks its data or its first backup.
@@ -35,7 +35,7 @@ pub struct Version {
     pub is_stopped: bool,
 }
 
-/// What the spec asks for.
+/// The version that the spec asks for, and the limits on the exchange.
 #[derive(Clone, Copy, Debug)]
 pub struct Request {
     /// The version that is to serve.

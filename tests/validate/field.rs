@@ -1,4 +1,4 @@
-//! What people write for other operators, or change without knowing its effect.
+//! Manifests with the habits of other operators, and edits whose effect is easy to miss.
 
 use serde_json::{Value, json};
 

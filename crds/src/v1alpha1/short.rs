@@ -1,4 +1,5 @@
-//! What the fields beside `instances` imply for a database and its cluster. `resolve::table_groups` has their pools.
+//! Settings that the short form of a database implies: its policy, its preferred cell and the shared StorageClass.
+//! `resolve::table_groups` has its pools.
 
 use super::*;
 use crate::resolve::default_database;

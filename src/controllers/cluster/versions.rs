@@ -323,7 +323,7 @@ impl Database<'_> {
         }
     }
 
-    /// What an exchange waits for.
+    /// The wait or the failure that keeps an exchange from ending.
     #[expect(clippy::option_option, reason = "as above")]
     fn trouble(
         &self,

@@ -28,7 +28,7 @@ const END_SESSIONS: &str = "select pg_catalog.pg_terminate_backend(pid) from pg_
 /// Time in which the controller of the cluster gives the clients to a copy that has taken over.
 const PUBLICATION: Duration = Duration::from_secs(3);
 
-/// What a shard remembers of exchanges, in its status.
+/// The fence and the bucket's mark that exchanges leave in the status of a shard.
 pub struct Traces {
     pub fence: Option<String>,
     pub serving_mark: Option<String>,
