@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::backup::BackupType;
-use super::status::{CopyProgress, condition};
+use super::status::{CopyProgress, is_true};
 
 /// One backup of a database, over all its shards.
 #[derive(CustomResource, Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -126,16 +126,12 @@ impl MultigresBackupStatus {
 
     /// True once every shard has its backup.
     pub fn is_complete(&self) -> bool {
-        self.is(Self::COMPLETE)
+        is_true(&self.conditions, Self::COMPLETE)
     }
 
     /// True once the backup has succeeded or failed.
     pub fn has_ended(&self) -> bool {
-        self.is_complete() || self.is(Self::FAILED)
-    }
-
-    fn is(&self, type_: &str) -> bool {
-        condition(&self.conditions, type_).is_some_and(|condition| condition.status == "True")
+        self.is_complete() || is_true(&self.conditions, Self::FAILED)
     }
 }
 

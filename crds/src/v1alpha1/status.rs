@@ -105,6 +105,11 @@ pub fn condition<'c>(conditions: &'c [Condition], type_: &str) -> Option<&'c Con
     conditions.iter().find(|condition| condition.type_ == type_)
 }
 
+/// True if the condition of a type is `True`.
+pub fn is_true(conditions: &[Condition], type_: &str) -> bool {
+    condition(conditions, type_).is_some_and(|it| it.status == "True")
+}
+
 /// Status of a MultigresCluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DatabaseTemplateSpec, HIBERNATED, MultiShard, MultiShardSpec, condition};
+use super::{DatabaseTemplateSpec, HIBERNATED, MultiShard, MultiShardSpec, is_true};
 use crate::defaults;
 
 /// The place of a data version that does not serve the clients.
@@ -68,7 +68,7 @@ impl MultiShard {
     pub fn is_stopped(&self) -> bool {
         self.status.as_ref().is_some_and(|status| {
             status.observed_generation == self.metadata.generation
-                && condition(&status.conditions, HIBERNATED).is_some_and(|it| it.status == "True")
+                && is_true(&status.conditions, HIBERNATED)
         })
     }
 }

@@ -45,7 +45,7 @@ impl Sleeper {
     fn is_stopped(&self) -> bool {
         self.is_told
             && self.is_current
-            && condition(&self.conditions, HIBERNATED).is_some_and(|it| it.status == "True")
+            && is_true(&self.conditions, HIBERNATED)
     }
 
     /// True once its controller looks after its pods again.

@@ -111,10 +111,6 @@ fn stopped_at(shard: &MultiShard) -> Option<k8s_openapi::jiff::Timestamp> {
     condition(shard.conditions(), HIBERNATED).map(|it| it.last_transition_time.0)
 }
 
-fn is_true(shard: &MultiShard, type_: &str) -> bool {
-    condition(shard.conditions(), type_).is_some_and(|it| it.status == "True")
-}
-
 fn progress(shard: &MultiShard) -> Progress {
     let is_open = shard.is_initialized() && shard.status.as_ref().is_some_and(|it| it.closed != Some(true));
     let is_current =
@@ -122,11 +118,11 @@ fn progress(shard: &MultiShard) -> Progress {
     match import::recorded(shard).filter(|_| shard.spec.import_from.is_some()) {
         Some(import) if import.step == ImportStep::Done && is_open => Progress::CutOver,
         _ if !shard.spec.is_published()
-            && (shard.spec.import_from.is_some() || !is_true(shard, restore::RESTORED)) =>
+            && (shard.spec.import_from.is_some() || !is_true(shard.conditions(), restore::RESTORED)) =>
         {
             Progress::Building
         }
-        _ if is_open && is_current && is_true(shard, READY) => Progress::Proved,
+        _ if is_open && is_current && is_true(shard.conditions(), READY) => Progress::Proved,
         _ if is_open => Progress::Usable,
         _ => Progress::Building,
     }

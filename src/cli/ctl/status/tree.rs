@@ -185,8 +185,7 @@ impl Tree {
             name: objects.cluster.name_any(),
             problems: problems::of(objects),
             rollout: status.rollout,
-            hibernated: condition(&status.conditions, multigres_crds::v1alpha1::HIBERNATED)
-                .is_some_and(|it| it.status == "True"),
+            hibernated: is_true(&status.conditions, HIBERNATED),
             waiting: condition(&status.conditions, CHANGES_WAITING).map(|waiting| waiting.message.clone()),
             topology_server: part(Component::Etcd, topology),
             admin: status.admin.map(|admin| part(Component::MultiAdmin, admin.available)),
