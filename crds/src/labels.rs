@@ -44,6 +44,8 @@ pub const REPOSITORY_COMPONENT: &str = "repository";
 pub const PRIMARY: &str = "multigres.com/primary";
 /// Label of pods: `"true"` while the Service of the standbys leads to the pod.
 pub const SERVES_READS: &str = "multigres.com/serves-reads";
+/// Label of pods: `primary` on the last known primary of a shard that has the clients.
+pub const INSTANCE_ROLE: &str = "multigres.com/instance-role";
 /// Label: name of the role whose connection settings a Secret contains.
 pub const ROLE: &str = "multigres.com/role";
 /// Label: name of the schedule that created a backup.

@@ -119,7 +119,7 @@ impl Applier {
         self.route(&manifest.resource, &key, patch).await
     }
 
-    /// Sets or removes a label of a pod, by which a Service selects it.
+    /// Sets or removes a label of a pod, by which a Service or a person selects it.
     pub async fn label_pod(
         &self,
         key: &ObjectKey,

@@ -82,6 +82,8 @@ impl Child for MultiShard {
         let (restore, import) = objects::apply(self, cx, pass, &mut seen, &decision).await;
         silence::tell_term(self, cx, seen.facts.leader.as_ref()).await;
         pass.result.troubles.extend(routes::follow(self, cx, &seen, import.as_ref()).await);
+        let labeled = primary::label(self, cx, &seen.state.roles).await;
+        pass.result.troubles.extend(labeled.as_ref().err().map(Trouble::from));
         import::guard_slot(self, cx, import.as_ref()).await;
         // The inspection notes the poolers' role on each volume. The next pod of an instance needs that note.
         joined::inspect(self, cx, &seen.state).await;

@@ -67,8 +67,7 @@ impl MultiShard {
     /// True if the status of the current spec says that no instance runs.
     pub fn is_stopped(&self) -> bool {
         self.status.as_ref().is_some_and(|status| {
-            status.observed_generation == self.metadata.generation
-                && is_true(&status.conditions, HIBERNATED)
+            status.observed_generation == self.metadata.generation && is_true(&status.conditions, HIBERNATED)
         })
     }
 }

@@ -43,9 +43,7 @@ impl Sleeper {
     }
 
     fn is_stopped(&self) -> bool {
-        self.is_told
-            && self.is_current
-            && is_true(&self.conditions, HIBERNATED)
+        self.is_told && self.is_current && is_true(&self.conditions, HIBERNATED)
     }
 
     /// True once its controller looks after its pods again.

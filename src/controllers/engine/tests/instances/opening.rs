@@ -52,4 +52,9 @@ async fn clients_stay_out_until_the_first_backup_and_are_never_shut_out_again() 
     run(&server, &instances, async {}).await;
     let service = server.get("services", "shop", &spec.names().primary()).unwrap();
     assert_eq!(service["metadata"]["labels"][labels::PRIMARY], next);
+    for pod in instances.state.lock().roles.members.keys() {
+        let role =
+            server.get("pods", "shop", pod).unwrap()["metadata"]["labels"][labels::INSTANCE_ROLE].take();
+        assert_eq!(role.as_str(), (*pod == next).then_some("primary"), "{pod}");
+    }
 }
