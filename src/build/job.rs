@@ -14,6 +14,7 @@ use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, Placement, ShardPool, StringMap};
 
 use super::container::container;
+use super::instance::pooler::DEFAULT_CONTAINER;
 use super::instance::{own_image, user_name};
 use super::object::metadata;
 use super::pod::{Pod, beside};
@@ -146,7 +147,7 @@ impl<'a> Work<'a> {
 /// The annotations of a pool for a pod with other containers.
 pub(super) fn annotations_of_others(pool: &ShardPool) -> StringMap {
     let mut annotations = pool.pod_annotations.clone();
-    annotations.retain(|key, _| !key.starts_with(APP_ARMOR));
+    annotations.retain(|key, _| !key.starts_with(APP_ARMOR) && key != DEFAULT_CONTAINER);
     annotations
 }
 

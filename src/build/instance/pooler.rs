@@ -44,6 +44,8 @@ host    all             all             ::0/0           scram-sha-256
 
 /// Annotation with a digest of the configuration that PostgreSQL reads at startup.
 const CONFIGURATION_DIGEST: &str = "multigres.com/configuration";
+/// Annotation with the container for `kubectl logs` and `kubectl exec`.
+pub const DEFAULT_CONTAINER: &str = "kubectl.kubernetes.io/default-container";
 
 /// Path of pgctld in an image that has it.
 const PGCTLD: &str = "/usr/local/bin/pgctld";
@@ -86,6 +88,8 @@ impl<'a> Pooler<'a> {
         agent::install(&mut template, agent_image);
         template.spec.get_or_insert_default().termination_grace_period_seconds = Some(LONG_GRACE);
         annotate(&mut template, CONFIGURATION_DIGEST, Some(&configuration));
+        let chosen = pool.pod_annotations.get(DEFAULT_CONTAINER);
+        annotate(&mut template, DEFAULT_CONTAINER, chosen.or(Some(&"pgctld".to_owned())));
         template
     }
 

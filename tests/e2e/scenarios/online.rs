@@ -24,6 +24,12 @@ pub async fn a_cluster_comes_online_after_one_apply(bench: &mut Bench) -> anyhow
     ensure!(users.contains("Ada"), "{users}");
     cluster.show(&["get", "secret,pdb,pvc", "-o", "name"]).await?;
     cluster.shell_beside_postgres(&pod, WITHOUT_PERL).await.context("pgctld's checks need Perl")?;
+    let log = cluster.kubectl(&["logs", &pod]).await?;
+    ensure!(log.contains("database system is ready"), "kubectl logs does not show PostgreSQL: {log}");
+
+    let labeled = ["get", "pods", "-l", "multigres.com/instance-role=primary", "-o", "name"];
+    let primary = cluster.show(&labeled).await?;
+    ensure!(primary.trim().strip_prefix("pod/") == seen.primary(), "the label is on {primary}");
 
     let episode = Episode::begin(cluster, "the same manifest applied again").disrupting_none();
     let applied = cluster.apply_again().await?;
