@@ -25,7 +25,7 @@ const PAUSE: &str = "select pg_catalog.pg_sleep(0.2)";
 /// Ends the sessions of direct clients.
 pub const END_DIRECT_SESSIONS: &str = include_str!("end_direct_sessions.sql");
 /// Settings of the operator's sessions. They override those of a database whose superuser has none of its own yet.
-const SESSION: [(&str, &str); 8] = [
+const SESSION: [(&str, &str); 9] = [
     ("search_path", SEARCH_PATH),
     ("role", "none"),
     ("default_transaction_read_only", "off"),
@@ -35,6 +35,8 @@ const SESSION: [(&str, &str); 8] = [
     ("log_statement", "none"),
     ("log_min_error_statement", "panic"),
     ("log_min_duration_statement", "-1"),
+    // The statistics are for the statements of applications.
+    ("pg_stat_statements.track", "none"),
 ];
 
 /// Runs statements on a primary, in one transaction. Returns the first value, if the first statement has a result.

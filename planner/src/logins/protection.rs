@@ -96,7 +96,7 @@ fn settings(parameters: &StringMap) -> String {
 /// Statements that create the role of the poolers, with the password of `postgres`.
 pub fn pooler_role() -> String {
     let role = include_str!("pooler_role.sql").replace(":settings", &settings(&StringMap::new()));
-    format!("{};\n{}", block(&role), pooler_password())
+    [block(&role), block(include_str!("untracked.sql")), pooler_password()].join(";\n")
 }
 
 /// Statements that give that role the password of `postgres`.
