@@ -121,9 +121,16 @@ async fn in_key(
     role: &str,
     SecretKeyReference { name, key }: &SecretKeyReference,
 ) -> Result<String, Trouble> {
-    StoredPassword::of(secrets::read(shard, cx, name).await?.as_ref(), key).into_password().ok_or_else(|| {
-        let message =
-            format!("Role {}: Secret {name} has no password in key {}. Add it.", quote(role), quote(key));
-        Trouble::passing(Reason::SecretUnavailable, message)
-    })
+    let stored = StoredPassword::of(secrets::read(shard, cx, name).await?.as_ref(), key);
+    let problem = match stored {
+        StoredPassword::Password(password) => return Ok(password),
+        StoredPassword::Nothing => {
+            format!("does not exist. Create it, with the password in key {}", quote(key))
+        }
+        StoredPassword::Unreadable => format!("has no password in key {}. Add it", quote(key)),
+    };
+    Err(Trouble::passing(
+        Reason::SecretUnavailable,
+        format!("Role {}: Secret {name} {problem}.", quote(role)),
+    ))
 }
