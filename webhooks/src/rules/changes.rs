@@ -62,31 +62,37 @@ pub(crate) fn unapproved(
     };
     let lowered =
         (is < was).then(|| format!("changes.approval is lowered from {} to {}", was.as_str(), is.as_str()));
-    let mut lines: Vec<String> =
-        lowered.into_iter().chain(cutovers::guarded(Some(old), new, lookup)).collect();
-    if lines.is_empty() && !plan.added.iter().any(|consequence| is_severe(consequence.severity)) {
-        return None;
-    }
-    lines.extend(readable(plan.added.iter().cloned()));
+    let (severe, others): (Vec<_>, Vec<_>) =
+        plan.added.iter().cloned().partition(|it| is_severe(it.severity));
+    let reasons: Vec<String> = lowered
+        .into_iter()
+        .chain(cutovers::guarded(Some(old), new, lookup))
+        .chain(readable(severe))
+        .collect();
+    reasons.first()?;
     let id = plan::id(&old.spec, &new.spec, plan.deletes_volumes);
-    refusal(old.annotations().get(APPROVE), new, &id, &lines)
+    refusal(old.annotations().get(APPROVE), new, &id, &reasons, &readable(others))
 }
 
 /// The error for a new cluster whose cutover lacks the approval that its source demands.
 pub(crate) fn unapproved_creation(new: &MultigresCluster, lookup: &dyn Lookup) -> Option<Located> {
-    let lines = cutovers::guarded(None, new, lookup);
-    if lines.is_empty() {
-        return None;
-    }
+    let reasons = cutovers::guarded(None, new, lookup);
+    reasons.first()?;
     let mut without = new.spec.clone();
     for database in without.databases.iter_mut().flat_map(|databases| &mut databases.templates) {
         database.spec.import_from = None;
     }
-    refusal(None, new, &plan::id(&without, &new.spec, false), &lines)
+    refusal(None, new, &plan::id(&without, &new.spec, false), &reasons, &[])
 }
 
-/// The error, unless the annotation changes from `before` to this id.
-fn refusal(before: Option<&String>, new: &MultigresCluster, id: &str, lines: &[String]) -> Option<Located> {
+/// The error, unless the annotation changes from `before` to this id. Only the `reasons` need approval.
+fn refusal(
+    before: Option<&String>,
+    new: &MultigresCluster,
+    id: &str,
+    reasons: &[String],
+    others: &[String],
+) -> Option<Located> {
     let given = new.annotations().get(APPROVE);
     let problem = match given {
         Some(given) if *given == id && before != Some(given) => return None,
@@ -97,9 +103,10 @@ fn refusal(before: Option<&String>, new: &MultigresCluster, id: &str, lines: &[S
         Some(given) if before != Some(given) => format!("{} approves another change than this one", quote(given)),
         _ => "this change needs approval".to_owned(),
     };
+    let others = others.first().map_or_default(|_| format!(" Other consequences: {}.", others.join("; ")));
     let message = format!(
-        "{problem}. Its consequences: {}. To approve them, add this annotation in the same update: {APPROVE}: \"{id}\"",
-        lines.join("; ")
+        "{problem}. To be approved: {}.{others} Add this annotation in the same update: {APPROVE}: \"{id}\"",
+        reasons.join("; ")
     );
     let path = FieldPath::from(&Path::new("metadata.annotations").key(APPROVE));
     let reason = if given.is_some() { Reason::Invalid } else { Reason::Required };
@@ -265,6 +272,15 @@ mod tests {
                 "{was} {is} {severity:?}"
             );
         }
+    }
+
+    #[test]
+    fn the_consequences_that_need_approval_stand_apart() {
+        let (cluster, mut plan) =
+            (cluster(json!({"approval": "Destructive"}), None), of(Severity::Disruptive));
+        plan.added.push(Consequence { severity: Severity::Destructive, text: "a is removed".to_owned() });
+        let message = unapproved(&cluster, &cluster, &plan, &Offline).unwrap().cause.message;
+        assert!(message.contains("To be approved: a is removed. Other consequences: 3 pods restart."));
     }
 
     #[test]
