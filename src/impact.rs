@@ -22,7 +22,7 @@ use std::rc::Rc;
 
 use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{self, Children};
-use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy};
+use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy, Truth};
 use multigres_webhooks::knowledge::impact::{self, Impact, Plan, Severity};
 use multigres_webhooks::knowledge::lookup::{Lookup, Offline};
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
@@ -203,7 +203,7 @@ impl ImpactCalculator {
         let Changes { mut before, mut after, served } = changes;
         let exchanges = versions::exchanged(&mut before, &mut after, old, new);
         let (parameters, reloads) = settings::changed(&before, &after, [old, new]);
-        let reasons = Reasons { parameters, outages: outages(&before, &after) };
+        let reasons = Reasons { parameters, outages: outages(&before, &after), never_run: never_run(old) };
         let names = Names([new, old]);
         let mut consequences = release::released(&before, new);
         consequences.extend(reloads);
@@ -234,6 +234,14 @@ struct Reasons {
     parameters: BTreeMap<ShardName, String>,
     /// See [`outages`].
     outages: BTreeMap<Part, &'static str>,
+    /// See [`never_run`].
+    never_run: BTreeSet<String>,
+}
+
+/// The databases of which the status is certain that no instance has run.
+fn never_run(cluster: &MultigresCluster) -> BTreeSet<String> {
+    let databases = cluster.status.iter().flat_map(|status| &status.databases);
+    databases.filter(|(_, it)| it.initialized == Truth::False).map(|(name, _)| name.clone()).collect()
 }
 
 /// The pools whose shard has too few voters to serve during a rollout, each with the effect.
@@ -318,7 +326,10 @@ fn restarts(before: &Parts, after: &Parts, reasons: &Reasons, names: Names<'_>) 
         });
         let is_upgraded = pods > 0 && before.has_earlier_template && !after.has_earlier_template;
         let Some(why) = difference.as_deref().or(is_upgraded.then_some("a newer operator")) else { continue };
-        if let Some(shard) = part.shard().filter(|_| before.is_of_unit() != after.is_of_unit()) {
+        if let Some(shard) = part.shard().filter(|shard| reasons.never_run.contains(&shard.database)) {
+            let line = format!("{shard}: no instance has run yet; they start with the change ({why})");
+            lines.push((Disruption::Added, line));
+        } else if let Some(shard) = part.shard().filter(|_| before.is_of_unit() != after.is_of_unit()) {
             *moves.entry(shard).or_default() += pods;
         } else if let Some(shard) = part.shard() {
             shards.entry(shard).or_insert_with(|| (0, why.to_owned())).0 += pods;

@@ -149,6 +149,19 @@ fn restarts_of_instances_are_described_as_one_at_a_time() {
 }
 
 #[test]
+fn instances_that_have_never_run_do_not_restart() {
+    for (initialized, expected) in [("False", "no instance has run yet"), ("Unknown", "pods restart")] {
+        let mut old: Value = serde_saphyr::from_str(SAMPLE).unwrap();
+        old["status"] = json!({"databases": {"users_db": {"initialized": initialized}}});
+        let mut new = old.clone();
+        new["spec"]["restartedAt"] = json!("2026-01-02T03:04:05Z");
+        let mut lines = between(old, new);
+        lines.retain(|line| line.starts_with("users_db"));
+        assert!(matches!(&lines[..], [line] if line.contains(expected)), "{lines:?}");
+    }
+}
+
+#[test]
 fn changed_parameters_are_named() {
     let consequences_of = |old: Value, new: Value| {
         let mut cluster: Value = serde_saphyr::from_str(SAMPLE).unwrap();
