@@ -223,6 +223,7 @@ fn claim(object: &Value) -> Claim {
         pool: object["metadata"]["labels"][labels::POOL].as_str().map(str::to_owned),
         internal_tls: object["metadata"]["labels"][labels::INTERNAL_TLS] == "true",
         bound: status["phase"] == "Bound",
+        deleting: object["metadata"].get("deletionTimestamp").is_some(),
         capacity: status["capacity"]["storage"].as_str().map(Quantity::from),
         storage_class: spec["storageClassName"].as_str().map(str::to_owned),
         access_modes: modes.filter_map(|mode| serde_json::from_value(mode.clone()).ok()).collect(),

@@ -45,6 +45,8 @@ pub struct Claim {
     pub internal_tls: bool,
     /// True if it is bound to a volume.
     pub bound: bool,
+    /// True if it is being deleted.
+    pub deleting: bool,
     /// Size of the volume.
     pub capacity: Option<Quantity>,
     /// Class of the volume.
@@ -74,6 +76,7 @@ pub struct StorageClass {
 }
 
 /// Access to cached objects. Answers immediately, and never calls the API server.
+#[expect(unused_variables, reason = "by default, nothing is known")]
 pub trait Lookup: Send + Sync + 'static {
     /// True once the caches are complete. Before that, a missing object means nothing, and the server is not ready.
     fn synced(&self) -> bool {
@@ -82,31 +85,26 @@ pub trait Lookup: Send + Sync + 'static {
 
     /// A cluster by name. None if it does not exist, or if this is unknown.
     fn cluster(&self, namespace: &str, name: &str) -> Option<Arc<MultigresCluster>> {
-        let _ = (namespace, name);
         None
     }
 
     /// Names of the clusters of a namespace.
     fn cluster_names(&self, namespace: &str) -> Known<BTreeSet<String>> {
-        let _ = namespace;
         Known::NotYet
     }
 
     /// The other clusters that may conflict with this one.
     fn neighbors(&self, of: &Footprint) -> Known<Vec<Arc<Neighbor>>> {
-        let _ = of;
         Known::NotYet
     }
 
     /// A child by kind and name.
     fn child(&self, kind: ChildKind, namespace: &str, name: &str) -> Known<Option<Existing>> {
-        let _ = (kind, namespace, name);
         Known::NotYet
     }
 
     /// The children that a cluster controls, as they were before it was paused: without status, and not paused.
     fn controlled_children(&self, cluster: &MultigresCluster) -> Known<Children> {
-        let _ = cluster;
         Known::NotYet
     }
 
@@ -117,37 +115,31 @@ pub trait Lookup: Send + Sync + 'static {
 
     /// The existing children of a cluster, both managed and standalone.
     fn children(&self, namespace: &str, cluster: &str) -> Known<Children> {
-        let _ = (namespace, cluster);
         Known::NotYet
     }
 
     /// True if the namespace has children with the name of this cluster that it does not control.
     fn has_others_children(&self, namespace: &str, cluster: &str) -> Known<bool> {
-        let _ = (namespace, cluster);
         Known::NotYet
     }
 
     /// The existing cells of a cluster's own topology root, both managed and standalone.
     fn cells(&self, namespace: &str, cluster: &str) -> Known<BTreeSet<String>> {
-        let _ = (namespace, cluster);
         Known::NotYet
     }
 
     /// The databases with existing shards, both managed and standalone.
     fn databases(&self, namespace: &str, cluster: &str) -> Known<BTreeSet<String>> {
-        let _ = (namespace, cluster);
         Known::NotYet
     }
 
     /// The MultigresBackups of a database, in any order.
     fn backups(&self, namespace: &str, cluster: &str, database: &str) -> Known<Vec<Arc<MultigresBackup>>> {
-        let _ = (namespace, cluster, database);
         Known::NotYet
     }
 
     /// True if a cluster has a global topology server, managed or standalone.
     fn has_topo_server(&self, namespace: &str, cluster: &str) -> Known<bool> {
-        let _ = (namespace, cluster);
         Known::NotYet
     }
 
@@ -173,7 +165,6 @@ pub trait Lookup: Send + Sync + 'static {
 
     /// The volume claims of a namespace that have all of these labels.
     fn claims(&self, namespace: &str, labels: &StringMap) -> Known<Vec<Claim>> {
-        let _ = (namespace, labels);
         Known::NotYet
     }
 }

@@ -79,13 +79,10 @@ rule!(
 fn retained_data(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let meta = &cx.new.cluster.metadata;
     let (Some(namespace), Some(cluster)) = (&meta.namespace, &meta.name) else { return };
-    let labels_of = |labels: &[(&str, &String)]| -> StringMap {
-        labels.iter().map(|(key, value)| ((*key).to_owned(), (*value).clone())).collect()
-    };
     // Most clusters have no earlier claims, so do not look up each volume.
-    match cx.lookup.claims(namespace, &labels_of(&[(labels::CLUSTER, cluster)])) {
-        Known::Yes(claims) if !claims.is_empty() => {}
-        _ => return,
+    let of_cluster = StringMap::from([(labels::CLUSTER.to_owned(), cluster.clone())]);
+    if retained(cx.lookup.claims(namespace, &of_cluster)).is_empty() {
+        return;
     }
     let mut tell = |what: &str, claims: &[Claim]| {
         if let Some(first) = claims.iter().map(|claim| claim.name.as_str()).min() {
@@ -99,27 +96,27 @@ fn retained_data(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let before = cx.old.as_ref().map_or_default(View::database_names);
     let names = if manages_databases(&cx.new) { cx.new.database_names() } else { BTreeSet::new() };
     for name in names.difference(&before) {
-        let labels = labels_of(&[(labels::CLUSTER, cluster), (labels::DATABASE, name)]);
-        if let Known::Yes(claims) = cx.lookup.claims(namespace, &labels) {
-            tell(&format!("database {}", quote(name)), &claims);
-        }
+        let mut of_database = of_cluster.clone();
+        of_database.insert(labels::DATABASE.to_owned(), (*name).clone());
+        tell(&format!("database {}", quote(name)), &retained(cx.lookup.claims(namespace, &of_database)));
     }
     let mut differences = Vec::new();
     each_added_volume(cx, |volume| {
-        let Known::Yes(claims) = volume.claims(cx.lookup, namespace, cluster) else { return };
+        let claims = retained(volume.claims(cx.lookup, namespace, cluster));
         if volume.database().is_none() {
-            tell(
-                &volume
-                    .cell()
-                    .map_or_else(|| "etcd".to_owned(), |cell| format!("etcd of cell {}", quote(cell))),
-                &claims,
-            );
+            let of_cell = volume.cell().map_or_default(|cell| format!(" of cell {}", quote(cell)));
+            tell(&format!("etcd{of_cell}"), &claims);
         }
         differences.extend(claims.iter().find_map(|claim| difference(volume.claim, claim)));
     });
     for difference in differences {
         report.warn(difference);
     }
+}
+
+/// The claims that a new part would use. Pods wait until those that are being deleted are gone.
+fn retained(claims: Known<Vec<Claim>>) -> Vec<Claim> {
+    claims.or_empty().into_iter().filter(|claim| !claim.deleting).collect()
 }
 
 /// A difference between a requested and an existing volume that will remain.
@@ -146,7 +143,7 @@ fn volumes_of_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     let meta = &cx.new.cluster.metadata;
     let (Some(namespace), Some(cluster)) = (&meta.namespace, &meta.name) else { return };
     let mut check = |path: &Path<'_>, cell: Option<&str>, replicas: i32| {
-        let claims = cx.lookup.claims(namespace, &Labels::of_etcd(cluster, cell).selector()).or_empty();
+        let claims = retained(cx.lookup.claims(namespace, &Labels::of_etcd(cluster, cell).selector()));
         check_members(path, replicas, &claims, report);
         if etcd_tls(cx.new.cluster).is_none() {
             check_tls(&INTERNAL_TLS, false, &claims, report);
@@ -167,7 +164,7 @@ fn volumes_of_etcd(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
 fn volumes_of_etcd_of_child(cx: &ChildContext<'_>, report: &mut Reporter<'_>) {
     let ChildSpec::TopoServer(server) = cx.new.spec else { return };
     if cx.old.is_none() {
-        let claims = cx.lookup.claims(cx.new.namespace, &server.labels().selector()).or_empty();
+        let claims = retained(cx.lookup.claims(cx.new.namespace, &server.labels().selector()));
         check_members(&REPLICAS, server.replicas, &claims, report);
         let has_tls = server.demanded_certificate().is_some();
         check_tls(&INTERNAL_TLS_SECRET, has_tls, &claims, report);

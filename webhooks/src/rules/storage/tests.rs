@@ -64,7 +64,7 @@ fn a_missing_storage_class_causes_a_warning() {
 #[test]
 fn retained_volumes_cause_a_warning() {
     let claim = |name: &str| Claim { name: name.to_owned(), ..Claim::default() };
-    let claims = Claims(Known::Yes(vec![claim("b"), claim("a")]));
+    let claims = Claims(Known::Yes(vec![claim("b"), claim("a"), Claim { deleting: true, ..claim("0") }]));
     let told_of = |what: &str| {
         format!("{what} will reuse retained data; to start empty, delete 2 volumes, such as \"a\"")
     };
