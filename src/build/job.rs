@@ -14,6 +14,7 @@ use multigres_crds::labels::{self, Component, Labels};
 use multigres_crds::v1alpha1::{MultiShard, Placement, ShardPool, StringMap};
 
 use super::container::container;
+use super::digest::digest;
 use super::instance::pooler::DEFAULT_CONTAINER;
 use super::instance::{own_image, user_name};
 use super::object::metadata;
@@ -23,6 +24,8 @@ use super::{Environment, Manifest, agent, volume};
 
 /// Label with a digest of the request that a restore or an import works on.
 pub const REQUEST: &str = "multigres.com/restore";
+/// Label of a Job with a digest of what its pod needs to start. See [`needs`].
+pub const NEEDS: &str = "multigres.com/needs";
 /// Number of further attempts of a restore or an import, which take about ten minutes.
 pub(super) const RETRIES: i32 = 6;
 
@@ -140,8 +143,17 @@ impl<'a> Work<'a> {
             pod_failure_policy: Some(failure_policy()),
             ..JobSpec::default()
         };
-        Manifest::new(&Job { metadata: self.metadata(), spec: Some(spec), status: None })
+        let mut metadata = self.metadata();
+        metadata.labels.get_or_insert_default().insert(NEEDS.to_owned(), needs(self.shard));
+        Manifest::new(&Job { metadata, spec: Some(spec), status: None })
     }
+}
+
+/// A digest of the settings for which a quota, the API server or the scheduler can refuse the pod of a Job.
+pub(super) fn needs(shard: &MultiShard) -> String {
+    let pool = shard.spec.pools.first();
+    let needs = pool.map(|pool| (&pool.postgres.resources, &pool.placement, &pool.service_account_name));
+    digest(&serde_json::json!(needs).to_string())
 }
 
 /// The annotations of a pool for a pod with other containers.

@@ -25,7 +25,7 @@ use super::digest::digest;
 use super::instance::first_data::{first_backup, first_rule};
 use super::instance::parameters::{CONFIGURATION_PATH, configuration};
 use super::instance::{pgbackrest, pooler_role, recovery};
-use super::job::{REQUEST, RETRIES, Work};
+use super::job::{REQUEST, RETRIES, Work, needs};
 use super::repository::{Repository, SOURCE};
 use super::volume::{CONFIGURATION, DATA, PASSWORD, PASSWORD_FILE, PASSWORD_PATH};
 use super::{Environment, Manifest, agent, volume};
@@ -184,6 +184,11 @@ fn modest(shard: &MultiShard) -> MultiShard {
         }
     }
     modest
+}
+
+/// The values of the label [`NEEDS`](super::job::NEEDS) that new Jobs of a shard get.
+pub fn current_needs(shard: &MultiShard) -> [String; 2] {
+    [needs(shard), needs(&modest(shard))]
 }
 
 fn target(target: Option<&RestoreTarget>) -> Target {

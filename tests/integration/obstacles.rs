@@ -104,6 +104,27 @@ async fn the_refused_pod_of_a_restore_is_reported() {
     until_reported(&namespace, "multishard", "small-app-default-0-inf", "PodCannotStart", &parts).await;
 }
 
+#[tokio::test]
+async fn a_restore_that_finds_no_node_gets_lower_requests() {
+    let namespace = Installation::shared().await.namespace("restore-too-large").await;
+    for cpu in ["900", "100m"] {
+        let bucket = json!({"s3": {"bucket": "former", "region": "eu-west-1"}});
+        let database = json!({
+            "storage": "1Gi", "resources": {"requests": {"cpu": cpu}},
+            "restoreFrom": {"cluster": "former", "database": "app", "repository": bucket},
+        });
+        let cluster = json!({
+            "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresCluster", "metadata": {"name": "c"},
+            "spec": {"databases": {"templates": [{"name": "app", "spec": database}]}},
+        });
+        namespace.apply(&cluster.to_string()).await.unwrap();
+        let asks = |job: &Value| {
+            job["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["cpu"] == cpu
+        };
+        namespace.until("job", "c-app-default-0-inf-restore", cpu, asks).await;
+    }
+}
+
 /// A claim that is left of the shard of a deleted cluster. A finalizer keeps it, also after its deletion.
 async fn leave_claim(namespace: &Namespace<'_>, cluster: &str, name: &str, pool: Option<&str>) {
     let shard = names::Shard { cluster, database: "app", table_group: "default", shard: "0-inf", version: 1 };

@@ -24,7 +24,7 @@ use multigres_planner::upkeep::restore::{RestoreSituation, RestoreStep};
 use super::Context;
 use super::backups::kept;
 use crate::build::Manifest;
-use crate::build::job::REQUEST;
+use crate::build::job::{NEEDS, REQUEST};
 use crate::build::repository::Repository;
 use crate::build::restore;
 use crate::controllers::child::volumes::with_newest_claim;
@@ -108,6 +108,21 @@ impl Attempt {
         self.run.as_ref()?;
         job_message::read(cx, &self.job.namespace, &self.job.name).await
     }
+}
+
+/// True for a Job that no node has run, and whose resources, placement or ServiceAccount have changed in the spec. A Job
+/// cannot be edited, so it is deleted and created again. Its volume stays.
+pub fn is_outdated_job(shard: &MultiShard, cx: &Context, key: &ObjectKey) -> bool {
+    let Some(job) = cx.objects.get(key) else { return false };
+    let has_node = |(_, pod): &(ObjectKey, Observed)| {
+        pod.instance.as_ref().is_some_and(|it| it.placement.node.is_some())
+    };
+    job.job.as_ref().is_some_and(|run| run.ended.is_none())
+        && job
+            .labels
+            .get(NEEDS)
+            .is_some_and(|needs| !restore::current_needs(shard).contains(&needs.to_string()))
+        && !cx.objects.controlled_by(&job.uid).iter().any(has_node)
 }
 
 /// A shard with the sizes of its volumes, which its status may lack yet.
