@@ -123,5 +123,6 @@ impl Child for MultiShard {
 /// cancelled.
 pub fn on_change(cx: &Context, change: &Change) {
     cx.memory.backups.on_change(change);
+    backups::leftovers::on_change(cx, change);
     cx.memory.readiness.on_change(change, cx.clock.moment());
 }

@@ -1,4 +1,4 @@
-//! Retention of the MultigresBackups that schedules create.
+//! Removal of old MultigresBackups.
 
 use kube::ResourceExt;
 use kube::api::{Api, ListParams, Patch, PatchParams, PostParams};
@@ -53,5 +53,28 @@ async fn a_scheduled_backup_deletes_old_records() {
         (are_kept && !new.is_empty() && new.iter().all(is_complete)).then_some(())
     };
     eventually("the backup is taken, and old records are deleted", pruned).await.unwrap();
+    leader.end().await;
+}
+
+#[tokio::test]
+async fn the_records_of_a_deleted_cluster_go_with_it() {
+    let installation = Installation::start(Options { fake_nodes: 3, ..Options::default() }).await.unwrap();
+    let namespace = converged_alone(&installation, "leftovers").await;
+    let backups: Api<MultigresBackup> = Api::namespaced(namespace.client(), &namespace.name);
+    make_complete(&backups, "old").await;
+    let leader = Leader::start(&installation, &namespace, installation.operator_kubeconfig()).await;
+    let request = json!({
+        "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresBackup", "metadata": { "name": "by-hand" },
+        "spec": { "cluster": "small", "database": "app" },
+    });
+    namespace.apply(&request.to_string()).await.unwrap();
+    let is_taken = || async { backups.get("by-hand").await.unwrap().status.filter(|it| it.is_complete()) };
+    eventually("the backup is taken", is_taken).await.unwrap();
+    assert!(backups.get_opt("old").await.unwrap().is_some());
+
+    namespace.must(&["delete", "multigrescluster", "small"]).await;
+    let are_gone =
+        || async { backups.list(&ListParams::default()).await.unwrap().items.is_empty().then_some(()) };
+    eventually("the records are deleted", are_gone).await.unwrap();
     leader.end().await;
 }

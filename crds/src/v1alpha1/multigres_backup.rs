@@ -40,6 +40,12 @@ use super::status::{CopyProgress, is_true};
         json_path = ".status.recoverableFrom",
         priority = 1
     ),
+    printcolumn(
+        name = "Backup ID",
+        type_ = "string",
+        json_path = ".status.shards[0].backupId",
+        priority = 1
+    ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp")
 )]
 #[serde(rename_all = "camelCase")]

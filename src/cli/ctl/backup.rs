@@ -129,7 +129,8 @@ fn summary(status: &MultigresBackupStatus) -> String {
     let shard = |shard: &ShardBackup| {
         let size = shard.size_bytes.map(|size| format!("{} MiB", size.div_euclid(1 << 20)));
         let source = shard.pooler.as_ref().map(|pod| format!("from {pod}"));
-        let parts: Vec<String> = shard.error.clone().into_iter().chain(size).chain(source).collect();
+        let id = shard.backup_id.as_ref().map(|id| format!("id {id}"));
+        let parts: Vec<String> = [shard.error.clone(), size, source, id].into_iter().flatten().collect();
         format!("\n  shard {}/{}: {}", shard.table_group, shard.shard, parts.join(", "))
     };
     let from = status.recoverable_from.as_ref().map(|time| format!("\n  restorable from {}", time.0));

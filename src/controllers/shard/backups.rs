@@ -7,6 +7,7 @@ pub mod memory;
 
 mod archive;
 mod autoscalers;
+pub mod leftovers;
 mod mark;
 mod readers;
 mod records;

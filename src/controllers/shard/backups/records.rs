@@ -14,6 +14,7 @@ use multigres_planner::backup::part::ShardId;
 use multigres_planner::shard::BackupWait;
 use serde_json::json;
 
+use super::leftovers;
 use crate::client::timed_out;
 use crate::controllers::runtime::context::{Error, STATUS_MANAGER};
 use crate::controllers::runtime::controller::Controlled;
@@ -132,8 +133,11 @@ impl Controlled for MultigresBackup {
         cx.memory.backups.note_record(&self);
         let has_ended = self.status.as_ref().is_some_and(MultigresBackupStatus::has_ended);
         let shards = of_database(&cx.stores, &self);
-        if has_ended || self.metadata.deletion_timestamp.is_some() {
+        if self.metadata.deletion_timestamp.is_some() {
             return Ok(None);
+        }
+        if has_ended {
+            return Ok(leftovers::remove(&self, &cx).await);
         }
         for shard in &shards {
             cx.stores.shards.waker.wake(ObjectRef::from_obj(shard.as_ref()));

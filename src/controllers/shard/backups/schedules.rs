@@ -5,7 +5,7 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
-use kube::api::{DeleteParams, ObjectMeta, Preconditions};
+use kube::api::ObjectMeta;
 use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{
     BackupSchedule, BackupType, MultiShard, MultigresBackup, MultigresBackupSpec, MultigresBackupStatus,
@@ -16,6 +16,7 @@ use multigres_planner::backup::survey::Fault;
 use multigres_planner::backup::{due, next, obsolete};
 use multigres_planner::upkeep::repository::Found;
 
+use super::leftovers;
 use super::records::{api, is_about, key, of_database, place, update};
 use crate::api_error;
 use crate::apply::post_params;
@@ -174,18 +175,7 @@ async fn create(cx: &Context, record: &MultigresBackup) -> kube::Result<()> {
 /// Deletes old MultigresBackups of schedules. Their backups stay.
 async fn prune(cx: &Context, records: &[Arc<MultigresBackup>]) {
     for record in obsolete(records) {
-        let preconditions = Preconditions { uid: record.uid(), resource_version: None };
-        let params = DeleteParams { preconditions: Some(preconditions), ..DeleteParams::default() };
-        match api(cx, record).delete(&record.name_any(), &params).await {
-            Ok(_) => cx.metrics.wrote("MultigresBackup", "delete"),
-            Err(error) => {
-                tracing::debug!(
-                    record = record.name_any(),
-                    error = api_error::message(&error),
-                    "not deleted"
-                );
-            }
-        }
+        leftovers::delete(record, cx).await;
     }
 }
 
