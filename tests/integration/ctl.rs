@@ -109,6 +109,12 @@ async fn the_status_is_printed_as_a_tree_and_as_json() {
     let empty = Installation::shared().await.namespace("ctl-empty").await;
     let result = Person::of(&empty).run(&["status"]);
     assert!(result.code == Some(0) && result.err.contains("there is no MultigresCluster"), "{result:?}");
+
+    // Other tests have clusters with the same name.
+    let all: Vec<Value> =
+        serde_json::from_str(&Person::of(&empty).must(&["status", "-A", "-o", "json"])).unwrap();
+    let own = all.iter().find(|tree| tree["namespace"] == namespace.name.as_str()).unwrap();
+    assert_eq!(own["databases"][0]["shards"], object["databases"][0]["shards"]);
 }
 
 #[tokio::test]

@@ -56,6 +56,7 @@ impl Connection {
 }
 
 /// A connection to an API server as the user.
+#[derive(Clone)]
 pub struct Session {
     /// The namespace of all objects that are named.
     pub namespace: String,
@@ -64,6 +65,7 @@ pub struct Session {
     /// The client for watches, and for logs that are followed.
     watches: Client,
     connection: Connection,
+    spans_namespaces: bool,
 }
 
 impl Session {
@@ -72,7 +74,23 @@ impl Session {
         let config = client::read(connection.kubeconfig.as_deref(), connection.context.as_deref()).await?;
         let namespace = connection.namespace.clone().unwrap_or_else(|| config.default_namespace.clone());
         let clients = Clients::new(config, "kubectl multigres")?;
-        Ok(Self { namespace, client: clients.calls()?, watches: clients.watches()?, connection })
+        Ok(Self {
+            namespace,
+            client: clients.calls()?,
+            watches: clients.watches()?,
+            connection,
+            spans_namespaces: false,
+        })
+    }
+
+    /// A session whose lists and watches cover all namespaces.
+    pub fn in_all_namespaces(&self) -> Self {
+        Self { spans_namespaces: true, ..self.clone() }
+    }
+
+    /// True for a session from [`Self::in_all_namespaces`].
+    pub fn spans_namespaces(&self) -> bool {
+        self.spans_namespaces
     }
 
     /// `kubectl` with the same connection and namespace.
@@ -118,7 +136,7 @@ impl Session {
         K: Resource<Scope = NamespaceResourceScope>,
         K::DynamicType: Default,
     {
-        Api::namespaced(self.client.clone(), &self.namespace)
+        self.scoped(self.client.clone())
     }
 
     /// The objects of a kind in the namespace, to be watched.
@@ -127,7 +145,14 @@ impl Session {
         K: Resource<Scope = NamespaceResourceScope>,
         K::DynamicType: Default,
     {
-        Api::namespaced(self.watches.clone(), &self.namespace)
+        self.scoped(self.watches.clone())
+    }
+
+    fn scoped<K: Resource<Scope = NamespaceResourceScope, DynamicType: Default>>(
+        &self,
+        client: Client,
+    ) -> Api<K> {
+        if self.spans_namespaces { Api::all(client) } else { Api::namespaced(client, &self.namespace) }
     }
 
     /// The cluster with this name. If it does not exist, the error suggests a similar one.

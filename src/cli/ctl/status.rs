@@ -1,6 +1,7 @@
 //! `status`: shows clusters as trees, with problems first.
 
 mod lag;
+mod moves;
 mod objects;
 mod problems;
 mod text;
@@ -26,11 +27,14 @@ use crate::cli::Exit;
 /// Show the problems, components, databases and pods of clusters
 ///
 /// If there is a single cluster, and you may execute commands in pods, each standby has its lag: the WAL of the primary
-/// that it has not applied yet. A failover is shown for as long as the API server keeps Events, one hour by default.
+/// that it has not applied yet. Failovers and switchovers are shown for as long as the API server keeps Events, one hour by default.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Name of a cluster. Default: all clusters of the namespace
     name: Option<String>,
+    /// Show the clusters of all namespaces
+    #[arg(short = 'A', long, conflicts_with = "name")]
+    all_namespaces: bool,
     /// Keep running, and show the state again whenever it changes
     #[arg(short, long)]
     watch: bool,
@@ -56,6 +60,7 @@ const CLEAR: &str = "\u{1b}[H\u{1b}[2J";
 
 /// Shows the state once, or until the user ends the command.
 pub async fn run(session: &Session, args: &Args) -> Exit {
+    let session = &if args.all_namespaces { session.in_all_namespaces() } else { session.clone() };
     let mut shown = show(session, args, None).await?;
     if args.watch {
         let mut changes = std::pin::pin!(changes(session));
@@ -86,7 +91,12 @@ async fn show(session: &Session, args: &Args, before: Option<&str>) -> anyhow::R
     };
     if before != Some(text.as_str()) {
         if trees.is_empty() {
-            eprintln!("there is no MultigresCluster in namespace {}", quote(&session.namespace));
+            let place = if args.all_namespaces {
+                "any namespace".to_owned()
+            } else {
+                format!("namespace {}", quote(&session.namespace))
+            };
+            eprintln!("there is no MultigresCluster in {place}");
         }
         let clear = if args.watch && args.output == StatusFormat::Text { CLEAR } else { "" };
         print(&[clear, &text])?;

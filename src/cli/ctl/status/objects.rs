@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{Event, Pod};
-use kube::api::ListParams;
+use kube::ResourceExt;
+use kube::api::{ListParams, ObjectMeta};
 use kube::core::ObjectList;
 use multigres_crds::labels;
 use multigres_crds::v1alpha1::{MultiShard, MultigresCluster};
 
-use super::lag;
+use super::{lag, moves};
 use crate::cli::ctl::session::{Session, failed, with_role};
-use crate::events::EventReason;
 
 /// A cluster and what belongs to it.
 #[derive(Clone, Debug)]
@@ -23,13 +23,13 @@ pub struct Objects {
     pub pods: Option<Vec<Pod>>,
     /// Bytes of the WAL that standbys have not applied yet, by pod.
     pub lags: BTreeMap<String, u64>,
-    /// Events about failovers.
-    pub failovers: Vec<Event>,
+    /// Events about changes of primaries.
+    pub moves: Vec<Event>,
     /// Reasons why something is not shown.
     pub hidden: Vec<String>,
 }
 
-/// Reads one cluster, or all clusters of the namespace. Permission to read clusters is enough: other objects that
+/// Reads one cluster, or all clusters of the session. Permission to read clusters is enough: other objects that
 /// the user may not read are left out.
 pub async fn read(session: &Session, name: Option<&str>) -> anyhow::Result<Vec<Objects>> {
     let clusters = match name {
@@ -47,30 +47,28 @@ pub async fn read(session: &Session, name: Option<&str>) -> anyhow::Result<Vec<O
     let shards = permitted(shards, &mut hidden)?.unwrap_or_default();
     let pods = permitted(pods, &mut hidden)?;
     let lags = match (&clusters[..], &pods) {
-        ([cluster], Some(pods)) => {
+        ([cluster], Some(pods)) if !session.spans_namespaces() => {
             let is_of = |shard: &&MultiShard| Some(&shard.spec.cluster) == cluster.metadata.name.as_ref();
             let shards: Vec<MultiShard> = shards.iter().filter(is_of).cloned().collect();
             lag::read(session, &shards, pods, &mut hidden).await
         }
         _ => BTreeMap::new(),
     };
-    let mut failovers = permitted(events, &mut hidden)?.unwrap_or_default();
-    failovers.retain(|event| {
-        let reasons = [EventReason::FailoverTriggered, EventReason::PrimaryChanged];
-        reasons.iter().any(|reason| event.reason.as_deref() == Some(reason.as_str()))
-    });
+    let mut moves = permitted(events, &mut hidden)?.unwrap_or_default();
+    moves.retain(moves::is_about_primary);
     let objects = |cluster: MultigresCluster| {
         let name = cluster.metadata.name.as_deref();
-        let is_of = |shard: &&MultiShard| Some(shard.spec.cluster.as_str()) == name;
+        let is_near = |other: &ObjectMeta| other.namespace == cluster.metadata.namespace;
+        let is_of =
+            |shard: &&MultiShard| is_near(&shard.metadata) && Some(shard.spec.cluster.as_str()) == name;
         let has_label = |pod: &&Pod| {
-            let labels = pod.metadata.labels.as_ref();
-            labels.and_then(|labels| labels.get(labels::CLUSTER)).map(String::as_str) == name
+            is_near(&pod.metadata) && pod.labels().get(labels::CLUSTER).map(String::as_str) == name
         };
         Objects {
             shards: shards.iter().filter(is_of).cloned().collect(),
             pods: pods.as_ref().map(|pods| pods.iter().filter(has_label).cloned().collect()),
             lags: lags.clone(),
-            failovers: failovers.clone(),
+            moves: moves.clone(),
             hidden: hidden.clone(),
             cluster,
         }

@@ -108,8 +108,8 @@ fn healthy() -> Objects {
         "reason": "FailoverTriggered", "message": "Pod x of the primary is terminating",
         "eventTime": "2026-11-30T01:02:03.456789Z",
     });
-    let failovers: Vec<Event> = vec![serde_json::from_value(failover).unwrap()];
-    Objects { cluster, shards, pods: Some(pods), lags: BTreeMap::new(), failovers, hidden: Vec::new() }
+    let moves: Vec<Event> = vec![serde_json::from_value(failover).unwrap()];
+    Objects { cluster, shards, pods: Some(pods), lags: BTreeMap::new(), moves, hidden: Vec::new() }
 }
 
 /// The instances of the only shard.

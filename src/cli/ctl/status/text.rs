@@ -6,7 +6,8 @@ use clap::builder::styling::{AnsiColor, Style};
 use multigres_crds::v1alpha1::{BackupStatus, DrillStatus, Truth};
 use multigres_webhooks::rules::text::count;
 
-use super::tree::{Database, Part, PodState, Role, ShardState, Tree, second};
+use super::moves::{Moves, second};
+use super::tree::{Database, Part, PodState, Role, ShardState, Tree};
 use crate::cli::ctl::pods::rollout_progress;
 use crate::status::progress::{bar, import_bar};
 use crate::status::space::in_words;
@@ -137,8 +138,10 @@ fn database(database: &Database) -> Vec<Row> {
         let origin = version.origin.as_ref().map_or_default(|origin| format!(". {}", origin.trim_end()));
         rows.push(plain(&format!("dataVersion {}", version.number), format!("{standing}{origin}")));
     }
-    let failover = database.last_failover.as_ref();
-    rows.extend(failover.map(|last| plain("last failover", format!("{}: {}", last.time, last.message))));
+    let Moves { last_failover, last_switchover } = &database.moves;
+    for (title, last) in [("last failover", last_failover), ("last switchover", last_switchover)] {
+        rows.extend(last.as_ref().map(|last| plain(title, format!("{}: {}", last.time, last.message))));
+    }
     rows.extend(database.shards.iter().flat_map(shard));
     rows
 }

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::core::v1::{Container, Event, Pod};
-use k8s_openapi::jiff::Timestamp;
+use k8s_openapi::api::core::v1::{Container, Pod};
 use kube::ResourceExt;
 use multigres_crds::labels::{self, Component};
 use multigres_crds::resolve;
 use multigres_crds::v1alpha1::*;
 use serde::Serialize;
 
+use super::moves::Moves;
 use super::objects::Objects;
 use super::problems::{self, Problem};
 use crate::cli::ctl::pods::{containers, instances};
@@ -77,8 +77,8 @@ pub struct Database {
     #[serde(flatten)]
     pub status: DatabaseStatus,
     pub shards: Vec<ShardState>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub last_failover: Option<Failover>,
+    #[serde(flatten)]
+    pub moves: Moves,
 }
 
 /// A shard with its instances.
@@ -109,13 +109,6 @@ pub struct ShardState {
     pub gateways: Vec<PodState>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub orchestrators: Vec<PodState>,
-}
-
-/// A failover, by the last Event about it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Failover {
-    pub time: String,
-    pub message: String,
 }
 
 /// A pod.
@@ -211,14 +204,11 @@ fn database(objects: &Objects, name: &str) -> Database {
     let mut shards: Vec<&MultiShard> =
         objects.shards.iter().filter(|shard| shard.spec.database == name && !shard.spec.rests()).collect();
     shards.sort_by_key(|shard| (!shard.spec.is_published(), order(&shard.spec)));
-    let is_about =
-        |event: &&Event| shards.iter().any(|shard| shard.metadata.name == event.involved_object.name);
-    let failovers = objects.failovers.iter().filter(is_about);
     Database {
         name: name.to_owned(),
         // The key `shards` is taken. Each shard has its own entry of the map.
         status: DatabaseStatus { shards: Vec::new(), ..status.cloned().unwrap_or_default() },
-        last_failover: failovers.filter_map(failover).max(),
+        moves: Moves::of(&shards, &objects.moves),
         shards: shards.into_iter().map(|found| shard(objects, found)).collect(),
     }
 }
@@ -326,16 +316,4 @@ fn state(pod: &Pod) -> String {
         containers(pod).find_map(|container| container.state.as_ref()?.waiting.as_ref()?.reason.clone());
     let phase = status.and_then(|status| status.phase.as_deref()).unwrap_or("Pending");
     waiting.unwrap_or_else(|| if phase == "Running" { "not ready".to_owned() } else { phase.to_lowercase() })
-}
-
-fn failover(event: &Event) -> Option<Failover> {
-    let series = event.series.as_ref().and_then(|series| series.last_observed_time.as_ref());
-    let time = series.or(event.event_time.as_ref()).map(|time| time.0);
-    let time = time.or_else(|| event.last_timestamp.as_ref().map(|time| time.0))?;
-    Some(Failover { time: second(time), message: event.message.clone().unwrap_or_default() })
-}
-
-/// A time to the second, in UTC.
-pub fn second(time: Timestamp) -> String {
-    time.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()
 }
