@@ -12,6 +12,12 @@ pub fn containers(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
     init.into_iter().chain(others).flatten()
 }
 
+/// True if a pod has the condition `Ready`.
+pub fn is_ready(pod: &Pod) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+    conditions.any(|one| one.type_ == "Ready" && one.status == "True")
+}
+
 /// Progress of a rollout, and the reason why it waits.
 pub fn rollout_progress(rollout: &RolloutStatus) -> String {
     let RolloutStatus { updated, total, waiting_for } = rollout;

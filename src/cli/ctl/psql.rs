@@ -1,4 +1,4 @@
-//! `psql`: opens a session at the primary of a shard, or runs statements on all shards.
+//! `psql`: opens a session at an instance of a shard, or runs statements on all shards.
 
 mod each;
 
@@ -7,10 +7,16 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};
 
 use anyhow::{Error, bail};
-use multigres_crds::v1alpha1::MultiShard;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt;
+use kube::api::ListParams;
+use kube::core::Selector;
+use multigres_crds::labels::Labels;
+use multigres_crds::v1alpha1::{MultiShard, PoolType};
 
 use super::kubectl;
-use super::session::Session;
+use super::pods::{instances, is_ready};
+use super::session::{Session, failed};
 use super::shards::{ShardChoice, about, title};
 use super::target::Target;
 use crate::build::SOCKET_DIR;
@@ -31,6 +37,9 @@ pub struct Args {
     /// error, and commits by itself. Exits with 1 if any of them fails
     #[arg(long, conflicts_with_all = ["shard", "key"])]
     all_shards: bool,
+    /// Connect to a standby that is ready, not to the primary. Read replicas come first
+    #[arg(long, conflicts_with = "all_shards")]
+    standby: bool,
     /// Arguments for psql, for example: -- -c "select 1"
     #[arg(last = true, value_name = "ARGUMENTS")]
     arguments: Vec<String>,
@@ -49,7 +58,15 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
     // Request a terminal only for interactive use. It would change the line ends of output to a file or a pipe.
     let has_terminal = io::stdin().is_terminal() && io::stdout().is_terminal();
     let options: &[&str] = if has_terminal { &["--stdin", "--tty"] } else { &["--stdin"] };
-    let mut kubectl = at_primary(session, primary(&shard)?, &shard.spec.database, options);
+    let pod = if args.standby {
+        let selector = Selector::from_iter(Labels::of_shard(&shard.spec.names()).selector());
+        let pods =
+            session.api::<Pod>().list(&ListParams::default().labels_from(&selector)).await.map_err(failed)?;
+        standby(&shard, &pods.items)?
+    } else {
+        primary(&shard)?.to_owned()
+    };
+    let mut kubectl = in_pod(session, &pod, &shard.spec.database, options);
     kubectl.args(&args.arguments);
     Err(Error::from(kubectl.exec()).context(NO_KUBECTL))
 }
@@ -57,7 +74,7 @@ pub async fn run(session: &Session, args: &Args) -> Exit {
 /// Begins only if every primary is known, so that a change of the schema does not certainly miss a shard.
 async fn on_all_shards(session: &Session, args: &Args) -> Exit {
     let command = |shard: &MultiShard| {
-        let mut kubectl = at_primary(session, primary(shard)?, &shard.spec.database, &["--stdin"]);
+        let mut kubectl = in_pod(session, primary(shard)?, &shard.spec.database, &["--stdin"]);
         // Otherwise, psql reports success for a script with errors.
         kubectl.arg("--set=ON_ERROR_STOP=1").args(&args.arguments);
         anyhow::Ok((title(&shard.spec), kubectl))
@@ -72,8 +89,8 @@ async fn on_all_shards(session: &Session, args: &Args) -> Exit {
     Ok(if has_succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// psql in the pod of a primary, as the superuser. The options are those of `kubectl exec`.
-pub fn at_primary(session: &Session, pod: &str, database: &str, options: &[&str]) -> Command {
+/// psql in the pod of an instance, as the superuser. The options are those of `kubectl exec`.
+pub fn in_pod(session: &Session, pod: &str, database: &str, options: &[&str]) -> Command {
     let url = format!("postgresql://postgres@/{database}?host={SOCKET_DIR}");
     let mut kubectl = kubectl::exec(session, pod, options);
     kubectl.args(["sh", "-c", PSQL, "psql", &url]);
@@ -89,6 +106,17 @@ fn primary(shard: &MultiShard) -> anyhow::Result<&str> {
             about(&shard.spec),
             shard.spec.cluster
         ),
+    }
+}
+
+/// The pod of a standby that is ready.
+fn standby(shard: &MultiShard, pods: &[Pod]) -> anyhow::Result<String> {
+    let primary = primary(shard)?;
+    let is_ready = |name: &String| pods.iter().any(|pod| pod.name_any() == *name && is_ready(pod));
+    let standbys = instances(&shard.spec).filter(|(name, _)| name != primary && is_ready(name));
+    match standbys.min_by_key(|(_, pool)| pool.type_ == PoolType::Replica) {
+        Some((name, _)) => Ok(name),
+        None => bail!("{} has no standby that is ready; leave out --standby", about(&shard.spec)),
     }
 }
 
@@ -112,5 +140,20 @@ mod tests {
         shard.status =
             Some(MultiShardStatus { primary: Some("a-0".to_owned()), ..MultiShardStatus::default() });
         assert_eq!(primary(&shard).unwrap(), "a-0");
+    }
+
+    #[test]
+    fn a_standby_is_ready_and_not_the_primary() {
+        let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
+        let mut shard = resolve::shards(&cluster).next().unwrap();
+        let names: Vec<String> = instances(&shard.spec).map(|(name, _)| name).collect();
+        shard.status.get_or_insert_default().primary = Some(names[0].clone());
+        let pods = [(0, "True"), (1, "False"), (2, "True")].map(|(index, status): (usize, &str)| {
+            let status = serde_json::json!({"conditions": [{"type": "Ready", "status": status}]});
+            serde_json::from_value(serde_json::json!({"metadata": {"name": names[index]}, "status": status}))
+                .unwrap()
+        });
+        assert_eq!(standby(&shard, &pods).unwrap(), names[2]);
+        assert!(standby(&shard, &pods[..2]).unwrap_err().to_string().contains("no standby that is ready"));
     }
 }

@@ -45,7 +45,7 @@ pub async fn read(
 
 /// The answer of a primary, or the reason why there is none.
 async fn ask(session: &Session, pod: &str, database: &str) -> Result<String, String> {
-    let mut psql = psql::at_primary(session, pod, database, &[]);
+    let mut psql = psql::in_pod(session, pod, database, &[]);
     psql.args(["--no-psqlrc", "--quiet", "--tuples-only", "--no-align", "--command"]);
     psql.arg(format!("set local search_path = {SEARCH_PATH}; {QUERY}"));
     kubectl::output(psql, ANSWER_TIMEOUT).await
