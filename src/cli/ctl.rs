@@ -7,6 +7,7 @@ mod answer;
 mod backup;
 mod change;
 mod completion;
+mod drill;
 mod exchange;
 mod follow;
 mod kubectl;
@@ -81,6 +82,7 @@ enum LiveCommand {
     Pause(change::PauseArgs),
     Resume(change::ResumeArgs),
     Backup(backup::Args),
+    Drill(drill::Args),
     Restore(restore::Args),
     Upgrade(upgrade::Args),
     Psql(psql::Args),
@@ -110,6 +112,7 @@ fn live<'a>(session: &'a Session, command: &'a LiveCommand) -> LocalBoxFuture<'a
         LiveCommand::Pause(args) => Box::pin(change::pause(session, args)),
         LiveCommand::Resume(args) => Box::pin(change::resume(session, args)),
         LiveCommand::Backup(args) => Box::pin(backup::run(session, args)),
+        LiveCommand::Drill(args) => Box::pin(drill::run(session, args)),
         LiveCommand::Restore(args) => Box::pin(restore::run(session, args)),
         LiveCommand::Upgrade(args) => Box::pin(upgrade::run(session, args)),
         LiveCommand::Psql(args) => Box::pin(psql::run(session, args)),

@@ -93,4 +93,5 @@ spec:
     - ipBlock: {cidr: 10.0.0.0/8, except: [10.1.0.0/16]}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}
   restartedAt: "2026-01-02T03:04:05Z"
+  drillAt: "2026-01-02T03:04:05Z"
   forceRolloutAt: "2026-01-02T03:04:05Z"

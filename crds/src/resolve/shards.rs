@@ -73,6 +73,7 @@ impl ChildResolver<'_> {
             paused: self.paused,
             force_rollout_at: self.spec.force_rollout_at.clone(),
             primary_preference: spec.preference(),
+            drill_at: self.spec.drill_at.clone(),
             switchover: None,
             direct_access: has_access
                 .then(|| ShardAccess { tls: direct_tls(self.spec, spec, group).cloned() }),

@@ -159,6 +159,9 @@ pub struct MultigresClusterSpec {
     /// that contains the fix waits with the reason `AwaitingTopology`. It also ends a wait with `AwaitingRoom`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub force_rollout_at: Option<Time>,
+    /// Requests one restore test of each database at this time. `kubectl multigres drill` sets this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drill_at: Option<Time>,
     /// Requests a planned change of one shard's primary. `kubectl multigres switchover` sets this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switchover: Option<Box<Switchover>>,

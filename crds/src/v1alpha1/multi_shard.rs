@@ -167,6 +167,9 @@ pub struct MultiShardSpec {
     /// `pools[].primary`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary_preference: Option<Box<PrimaryPreference>>,
+    /// Requests one restore test at this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drill_at: Option<Time>,
     /// A requested switchover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switchover: Option<Box<Switchover>>,

@@ -27,9 +27,11 @@ pub enum DrillStep {
     Remove,
 }
 
-/// Decides the next step. `last` is the end of the last drill, and `made` the creation time of the shard.
+/// Decides the next step. `requested` is the time for which a person has asked, `last` the end of the last drill, and
+/// `made` the creation time of the shard.
 pub fn step(
-    schedule: &Schedule,
+    schedule: Option<&Schedule>,
+    requested: Option<Timestamp>,
     last: Option<Timestamp>,
     made: Timestamp,
     job: Option<JobRun>,
@@ -38,9 +40,12 @@ pub fn step(
     // A schedule that is added to an old shard has missed no run.
     let first = || now.checked_sub(FIRST_WITHIN).map_or(made, |recently| made.max(recently));
     // A time after the next run is from a clock that was ahead.
-    let next = schedule.next(now);
+    let run_after = |time: Timestamp| schedule?.next(time);
+    let next = run_after(now);
     let trusted = last.filter(|last| next.is_none_or(|next| *last < next));
-    let is_due = schedule.next(trusted.unwrap_or_else(first)).is_some_and(|next| next <= now);
+    let requested = requested.filter(|requested| *requested > trusted.unwrap_or(made));
+    let is_due =
+        [run_after(trusted.unwrap_or_else(first)), requested].into_iter().flatten().any(|it| it <= now);
     match job {
         Some(JobRun { ended: None, .. }) => DrillStep::Await,
         Some(run @ JobRun { ended: Some((ended, _)), .. })
@@ -98,8 +103,26 @@ mod tests {
             (Some("30T05:02"), Some(ended), "29T05:02", DrillStep::Publish(ended)),
             (Some("30T05:02"), Some(ahead), "29T05:02", DrillStep::Remove),
         ] {
-            let step = step(&schedule, last.map(time), made, job, time(now));
+            let step = step(Some(&schedule), None, last.map(time), made, job, time(now));
             assert_eq!(step, expected, "{last:?} {job:?} {now}");
+        }
+    }
+
+    #[test]
+    fn a_request_starts_one_drill() {
+        let failed = JobRun { ended: Some((time("29T05:02"), false)), ..JobRun::default() };
+        for (requested, last, job, expected) in [
+            ("29T06:00", None, None, DrillStep::Begin),
+            ("29T06:00", Some("29T05:02"), Some(failed), DrillStep::Remove),
+            ("29T05:00", Some("29T05:02"), Some(failed), DrillStep::Rest),
+            ("29T05:00", Some("29T05:02"), None, DrillStep::Rest),
+            ("29T06:01", None, None, DrillStep::Rest),
+            // The request is older than the shard.
+            ("27T06:00", None, None, DrillStep::Rest),
+        ] {
+            let step =
+                step(None, Some(time(requested)), last.map(time), time("28T12:00"), job, time("29T06:00"));
+            assert_eq!(step, expected, "{requested} {last:?} {job:?}");
         }
     }
 

@@ -108,7 +108,7 @@ pub fn manifest(
     // These settings only concern the old cluster.
     (spec.paused, spec.restarted_at, spec.force_rollout_at, spec.workload_revision) =
         (None, None, None, None);
-    (spec.switchover, spec.hibernated) = (None, None);
+    (spec.switchover, spec.drill_at, spec.hibernated) = (None, None, None);
     forget_recovery(&mut spec.backup);
     let databases = spec.databases.get_or_insert_default();
     databases.templates.retain(|template| template.name == database);

@@ -245,6 +245,7 @@ fn advance(shard: &mut MultiShardSpec, wanted: &MultiShardSpec) {
     shard.backup.schedules.clone_from(&wanted.backup.schedules);
     shard.backup.retention.clone_from(&wanted.backup.retention);
     shard.backup.drill.clone_from(&wanted.backup.drill);
+    shard.drill_at.clone_from(&wanted.drill_at);
     shard.switchover.clone_from(&wanted.switchover);
     shard.force_rollout_at.clone_from(&wanted.force_rollout_at);
     shard.replace_lost_instances = wanted.replace_lost_instances;

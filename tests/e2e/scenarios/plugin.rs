@@ -27,6 +27,10 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
     }
     let output = run(cluster, &plugin, &["psql", &target, "--", "--command", "select 40 + 2"]).await?;
     ensure!(output.contains("42"), "{output}");
+    let output =
+        run(cluster, &plugin, &["psql", &target, "--standby", "--", "-Atc", "select pg_is_in_recovery()"])
+            .await?;
+    ensure!(output.trim() == "t", "{output}");
     let logs = run(cluster, &plugin, &["logs", &target, "--tail", "3"]).await?;
     for container in ["/multipooler ", "/pgctld "] {
         ensure!(logs.contains(container), "{container:?} is not in {logs}");
@@ -41,6 +45,8 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
 
     let output = run(cluster, &plugin, &["backup", &target, "--type", "differential"]).await?;
     ensure!(output.contains(" MiB, from "), "{output}");
+    let output = run(cluster, &plugin, &["drill", cluster.manifest.cluster]).await?;
+    ensure!(output.contains("restored and verified"), "{output}");
 
     run(cluster, &plugin, &["report", cluster.manifest.cluster, "--output", "report"]).await?;
     let metrics = plugin.directory().join("report/operator");
@@ -72,6 +78,8 @@ pub async fn kubectl_multigres_manages_a_database(bench: &mut Bench) -> anyhow::
     ensure!(output.contains(" takes writes"), "{output}");
     ensure!(errors.contains("will not follow the primary: cdc"), "{errors}");
     another_primary(cluster, &former).await?;
+    let status = run(cluster, &plugin, &["status", cluster.manifest.cluster]).await?;
+    ensure!(status.contains("last switchover"), "{status}");
     patiently(|| cluster.local_sql(&former, "select 1 / (count(*) = 0)::int from pg_replication_slots"))
         .await?;
     episode.end(cluster).await

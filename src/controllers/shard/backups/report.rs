@@ -110,7 +110,7 @@ pub fn report(
     // A run without a MultigresBackup, because the cluster is paused or the API server refused the object.
     let overdue = next_scheduled.filter(|next| *next <= now);
     let (written, schedules): (Vec<_>, Vec<_>) = schedules(shard).into_iter().unzip();
-    let has_drills = shard.spec.backup.drill.is_some();
+    let has_drills = shard.spec.backup.drill.is_some() || shard.spec.drill_at.is_some();
     let refused_drill = drill::refusal(shard, cx).filter(|_| has_drills);
     let health = Health {
         backups: &status,

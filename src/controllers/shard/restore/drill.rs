@@ -26,10 +26,9 @@ use crate::status::backups::BACKED_UP;
 /// Returns the missing objects of a drill that is due, and reports a drill that has ended.
 pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<Manifest> {
     let schedule = shard.spec.backup.drill.as_ref().and_then(|drill| Schedule::try_from(drill).ok());
-    let (Some(schedule), Some(made), true) = (schedule, shard.creation_timestamp(), shard.is_initialized())
-    else {
-        return Vec::new();
-    };
+    let requested = shard.spec.drill_at.as_ref().map(|time| time.0);
+    let is_wanted = shard.is_initialized() && (schedule.is_some() || requested.is_some());
+    let Some(made) = shard.creation_timestamp().filter(|_| is_wanted) else { return Vec::new() };
     let namespace = shard.namespace_str();
     let key = ObjectKey::new("Job", namespace, &shard.spec.names().drill());
     let volume = ObjectKey::new("PersistentVolumeClaim", namespace, &key.name);
@@ -38,7 +37,7 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
     let last = self::last(shard, cx).map(|drill| drill.time.0);
     // If the first drill could not start, it stays due, also after a restart of the operator.
     let last = last.or_else(|| (refusal(shard, cx).is_some() || has_failed(shard)).then_some(made.0));
-    let step = step(&schedule, last, made.0, run, cx.clock.now().0);
+    let step = step(schedule.as_ref(), requested, last, made.0, run, cx.clock.now().0);
     if step != DrillStep::Remove {
         wanted.kept.push(key.clone());
     }
