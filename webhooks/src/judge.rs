@@ -50,8 +50,9 @@ pub fn cluster(
     // If only the metadata changes, the spec is not checked.
     if old.is_none_or(|old| old.object.spec != new.object.spec) {
         let applied = rules::for_cluster(&new.object.spec, old.map(|old| &old.object.spec));
-        let found = applied.of_cluster(new, old, cx.lookup);
-        let before = || rules::errors().of_cluster(old?, None, cx.lookup).fingerprints().into();
+        let found = MultigresCluster::findings(applied, new, old, cx.lookup);
+        let before =
+            || MultigresCluster::findings(rules::errors(), old?, None, cx.lookup).fingerprints().into();
         advice = noise::news(sorted.extend(found, before), old, cx.lookup);
         if let Some(old) = old.filter(|_| sorted.errors.is_empty()) {
             consequences = judge_change(&old.object, &new.object, cx, &mut sorted.errors);

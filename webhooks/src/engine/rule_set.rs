@@ -44,55 +44,6 @@ impl RuleSet {
         set
     }
 
-    /// Applies the rules to a cluster. For an update, `old` is the previous version.
-    pub fn of_cluster(
-        &self,
-        new: &Document<'_, MultigresCluster>,
-        old: Option<&Document<'_, MultigresCluster>>,
-        lookup: &dyn Lookup,
-    ) -> Findings {
-        let cx = ClusterContext {
-            new: View::of(&new.object, new.unknown()),
-            old: old.map(|old| View::of(&old.object, old.unknown())),
-            lookup,
-        };
-        let mut findings = self.of_fields(&cx.new, new.unknown());
-        for (rule, check) in &self.cluster {
-            check(&cx, &mut findings.of(rule, new.unknown()));
-        }
-        findings.completed(&self.ids)
-    }
-
-    /// Applies the rules to a standalone child. For an update, `old` is the previous version.
-    pub fn of_child<T: ChildObject>(
-        &self,
-        new: &Document<'_, T>,
-        old: Option<&Document<'_, T>>,
-        lookup: &dyn Lookup,
-    ) -> Findings {
-        let cx = ChildContext { new: ChildView::of(new), old: old.map(ChildView::of), lookup };
-        let mut findings = self.of_fields(&cx.new.spec, new.unknown());
-        for (rule, check) in &self.child {
-            check(&cx, &mut findings.of(rule, new.unknown()));
-        }
-        findings.completed(&self.ids)
-    }
-
-    /// Applies the rules to a MultigresBackup. For an update, `old` is the previous version.
-    pub fn of_backup(
-        &self,
-        new: &Document<'_, MultigresBackup>,
-        old: Option<&Document<'_, MultigresBackup>>,
-        lookup: &dyn Lookup,
-    ) -> Findings {
-        let cx = BackupContext { new: &new.object, old: old.map(|old| &old.object), lookup };
-        let mut findings = Findings::default();
-        for (rule, check) in &self.backup {
-            check(&cx, &mut findings.of(rule, new.unknown()));
-        }
-        findings.completed(&self.ids)
-    }
-
     fn of_fields<'a>(&self, object: &impl Fields<'a>, unknown: &PathSet) -> Findings {
         let mut findings = Findings::default();
         if !self.fields.is_empty() {
@@ -120,7 +71,16 @@ impl Checked for MultigresCluster {
         old: Option<&Document<'_, Self>>,
         lookup: &dyn Lookup,
     ) -> Findings {
-        rules.of_cluster(new, old, lookup)
+        let cx = ClusterContext {
+            new: View::of(&new.object, new.unknown()),
+            old: old.map(|old| View::of(&old.object, old.unknown())),
+            lookup,
+        };
+        let mut findings = rules.of_fields(&cx.new, new.unknown());
+        for (rule, check) in &rules.cluster {
+            check(&cx, &mut findings.of(rule, new.unknown()));
+        }
+        findings.completed(&rules.ids)
     }
 }
 
@@ -131,7 +91,12 @@ impl Checked for MultigresBackup {
         old: Option<&Document<'_, Self>>,
         lookup: &dyn Lookup,
     ) -> Findings {
-        rules.of_backup(new, old, lookup)
+        let cx = BackupContext { new: &new.object, old: old.map(|old| &old.object), lookup };
+        let mut findings = Findings::default();
+        for (rule, check) in &rules.backup {
+            check(&cx, &mut findings.of(rule, new.unknown()));
+        }
+        findings.completed(&rules.ids)
     }
 }
 
@@ -142,6 +107,11 @@ impl<T: ChildObject> Checked for T {
         old: Option<&Document<'_, Self>>,
         lookup: &dyn Lookup,
     ) -> Findings {
-        rules.of_child(new, old, lookup)
+        let cx = ChildContext { new: ChildView::of(new), old: old.map(ChildView::of), lookup };
+        let mut findings = rules.of_fields(&cx.new.spec, new.unknown());
+        for (rule, check) in &rules.child {
+            check(&cx, &mut findings.of(rule, new.unknown()));
+        }
+        findings.completed(&rules.ids)
     }
 }

@@ -17,7 +17,7 @@ use crate::document::schema::Strictness;
 use crate::engine::child::ChildObject;
 use crate::engine::findings::{Finding, Findings};
 use crate::engine::rule::Rule;
-use crate::engine::rule_set::RuleSet;
+use crate::engine::rule_set::{Checked, RuleSet};
 use crate::knowledge::lookup::{Claim, Existing, Known, Lookup, Offline};
 use crate::rules::{RULES, WARNINGS};
 use crate::testing::reviews::children;
@@ -31,7 +31,7 @@ fn rule(id: &str) -> &'static Rule {
 pub fn found(id: &str, new: &Value, old: Option<&Value>, lookup: &dyn Lookup) -> Vec<String> {
     let (new, old) = (new.to_string(), old.map(Value::to_string));
     let (new, old) = (decode(&new), old.as_deref().map(decode));
-    summaries(RuleSet::of([rule(id)]).of_cluster(&new, old.as_ref(), lookup))
+    summaries(MultigresCluster::findings(&RuleSet::of([rule(id)]), &new, old.as_ref(), lookup))
 }
 
 /// The messages of a rule's errors in an update, as lines. The edits are those of [`update`].
@@ -39,7 +39,7 @@ pub fn refusals(id: &str, before: &[Edit], edits: &[Edit]) -> String {
     let old = edited(small(), before);
     let (old, new) = (old.to_string(), edited(old, edits).to_string());
     let (old, new) = (decode(&old), decode(&new));
-    let found = RuleSet::of([rule(id)]).of_cluster(&new, Some(&old), &Offline);
+    let found = MultigresCluster::findings(&RuleSet::of([rule(id)]), &new, Some(&old), &Offline);
     found.errors.into_iter().map(|finding| finding.located.cause.message).collect::<Vec<_>>().join("\n")
 }
 
@@ -60,7 +60,12 @@ pub fn found_in_child<T: ChildObject>(
 /// Like `found`, for a MultigresBackup.
 pub fn found_in_backup(id: &str, new: &Value, old: Option<&Value>, lookup: &dyn Lookup) -> Vec<String> {
     let decode = |backup: &Value| Document::decode(parsed(backup), Strictness::Server).unwrap();
-    summaries(RuleSet::of([rule(id)]).of_backup(&decode(new), old.map(decode).as_ref(), lookup))
+    summaries(MultigresBackup::findings(
+        &RuleSet::of([rule(id)]),
+        &decode(new),
+        old.map(decode).as_ref(),
+        lookup,
+    ))
 }
 
 fn summaries(found: Findings) -> Vec<String> {

@@ -19,6 +19,7 @@ use crate::document::schema::Strictness;
 use crate::engine::child::ChildObject;
 use crate::engine::findings::Reporter;
 use crate::engine::rule::{ClusterContext, rule};
+use crate::engine::rule_set::Checked;
 use crate::json::{self, Json};
 use crate::knowledge::lookup::{Existing, Known};
 use crate::report::{Cause, Reason, display, quote};
@@ -249,7 +250,7 @@ fn other_initdb(old: &MultiShardSpec, new: &MultiShardSpec) -> Option<Cause> {
 fn conflicts<T: ChildObject>(new: Json<'_>, old: Json<'_>, cx: &ClusterContext<'_>) -> Vec<Cause> {
     let decode = |json| Document::<T>::decode(json, Strictness::Server).ok();
     let Some((new, old)) = decode(new).zip(decode(old)) else { return Vec::new() };
-    let found = |old| super::errors().of_child(&new, old, cx.lookup);
+    let found = |old| Checked::findings(super::errors(), &new, old, cx.lookup);
     let anyway = found(None).fingerprints();
     let errors = found(Some(&old)).errors.into_iter();
     errors

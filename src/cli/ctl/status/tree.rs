@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::moves::Moves;
 use super::objects::Objects;
 use super::problems::{self, Problem};
-use crate::cli::ctl::pods::{containers, instances};
+use crate::cli::ctl::pods::{containers, instances, is_ready};
 use crate::cli::ctl::shards::order;
 
 /// A cluster with its parts.
@@ -304,12 +304,10 @@ fn main_container(pod: &Pod) -> Option<&Container> {
 
 fn state(pod: &Pod) -> String {
     let status = pod.status.as_ref();
-    let conditions = status.and_then(|status| status.conditions.as_ref());
-    let is_ready = conditions.into_iter().flatten().any(|one| one.type_ == "Ready" && one.status == "True");
     if pod.metadata.deletion_timestamp.is_some() {
         return "terminating".to_owned();
     }
-    if is_ready {
+    if is_ready(pod) {
         return "ready".to_owned();
     }
     let waiting =
