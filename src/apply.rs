@@ -30,8 +30,8 @@ use tokio::time::Instant;
 
 pub use self::held::Keeps;
 use crate::build::{Manifest, Ownership};
-use crate::memory::{Memories, PerObject};
 use crate::observe::{ObjectKey, Observed, content};
+use crate::per_object::{Memories, PerObject};
 use comparisons::{Comparisons, Digests};
 pub use drift::{Drift, are_equivalent};
 pub use error::ApplyError;

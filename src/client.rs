@@ -23,7 +23,7 @@ use kube::{Client, Config};
 use multigres_webhooks::report::quote;
 use multigres_webhooks::rules::text::advice;
 
-use crate::election::Fence;
+use crate::leader_election::Fence;
 use crate::metrics::ApiRequests;
 use crate::times::LEASE_CALL;
 pub use eviction::evict;

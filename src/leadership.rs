@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::election::{Election, LeaseStore};
+use crate::leader_election::{Election, LeaseStore};
 use crate::server::Gate;
 use crate::times::{ABORT, FINISH};
 

@@ -24,7 +24,7 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
-use crate::memory::{Gathered, Memories, PerObject};
+use crate::per_object::{Gathered, Memories, PerObject};
 
 pub use backups::ShardGauges;
 pub use clusters::{ShardFacts, Watched};

@@ -27,7 +27,7 @@ use multigres_crds::labels;
 use multigres_crds::v1alpha1::StringMap;
 use parking_lot::{RwLock, RwLockReadGuard};
 
-use crate::memory::Entries;
+use crate::per_object::Entries;
 
 pub use classes::Classes;
 pub use cluster_index::ClusterIndex;

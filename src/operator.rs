@@ -19,15 +19,15 @@ use tokio_util::sync::CancellationToken;
 use crate::admission::{self, CertificateSource, Own, Trust, TrustGates};
 use crate::build::{CLUSTER_DOMAIN, Environment, OPERATOR_IMAGE};
 use crate::client::Clients;
+use crate::components::{Components, Mode};
 use crate::controllers::{Caches, Dependencies, Engine};
 use crate::crd_check::check_crds;
-use crate::election::{self, Election, Fence};
+use crate::leader_election::{self, Election, Fence};
 use crate::leadership::{LeaderTasks, lead};
 use crate::logging::LogArgs;
 use crate::metrics::Metrics;
 use crate::observe::{Classes, ClusterIndex, Scope};
 use crate::server::{Gate, Readiness, Server, ServerArgs, Services, duration};
-use crate::topology::{Mode, Topology};
 use crate::{api_error, install, signal};
 
 /// Interval of attempts to read the operator's own identity.
@@ -111,10 +111,10 @@ enum TopologyClient {
 }
 
 impl TopologyClient {
-    fn connect(self) -> Topology {
+    fn connect(self) -> Components {
         match self {
-            Self::Multigres => Topology::new(Mode::Online),
-            Self::Absent => Topology::new(Mode::Absent),
+            Self::Multigres => Components::new(Mode::Online),
+            Self::Absent => Components::new(Mode::Absent),
         }
     }
 }
@@ -122,7 +122,7 @@ impl TopologyClient {
 /// Runs the operator until a signal ends it.
 pub async fn run(args: RunArgs) -> anyhow::Result<()> {
     let shutdown = cancelled_by_signal()?;
-    let identity = election::identity();
+    let identity = leader_election::identity();
     let (metrics, readiness) = (Arc::new(Metrics::new()), Readiness::default());
     let clients = Clients::configure(args.kubeconfig.as_deref(), &identity).await?;
     let clients = clients.counted(metrics.api_requests());
@@ -212,7 +212,7 @@ fn dependencies(
             agent_image: args.agent_image.clone(),
             ..Environment::default()
         },
-        topology: args.topology.connect(),
+        components: args.topology.connect(),
         server_clock: clients.server_clock(),
         metrics: metrics.clone(),
         cluster_index: Arc::new(ClusterIndex::default()),

@@ -33,7 +33,7 @@ use super::objects::{OwnChange, OwnObjects, WebhookKind, changes};
 use super::secret::{self, AUTHORITY};
 use crate::api_error;
 use crate::client::ServerClock;
-use crate::election::Fence;
+use crate::leader_election::Fence;
 use crate::metrics::{CertificateKind, Metrics};
 use crate::server::Gate;
 

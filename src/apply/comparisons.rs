@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use crate::memory::{Memories, PerObject};
 use crate::observe::ObjectKey;
+use crate::per_object::{Memories, PerObject};
 
 /// Digests of the two states of an object that were compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

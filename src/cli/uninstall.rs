@@ -18,8 +18,8 @@ use super::Exit;
 use crate::admission::AUTHORITY;
 use crate::client::Clients;
 use crate::controllers::{FINALIZER, IMPORT_FINALIZER};
-use crate::election::LEASE;
 use crate::install;
+use crate::leader_election::LEASE;
 
 /// List what would remain after the operator is uninstalled, and what could then no longer be deleted
 ///

@@ -11,7 +11,7 @@ use kube::client::Body;
 use tower::{BoxError, Layer, Service};
 
 use super::ServerClock;
-use crate::election::Fence;
+use crate::leader_election::Fence;
 use crate::metrics::ApiRequests;
 
 /// The API server did not answer in time.

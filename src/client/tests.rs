@@ -14,7 +14,7 @@ use tower::Layer;
 
 use super::ServerClock;
 use super::limits::{Fenced, Limits, TimedOut};
-use crate::election::Fence;
+use crate::leader_election::Fence;
 use crate::metrics::{ApiRequests, Metrics};
 
 const LIMIT: Duration = Duration::from_secs(20);

@@ -45,10 +45,10 @@ use self::tenant::InCluster;
 use self::topology::credentials::{CredentialSecrets, UserSecrets};
 use super::runtime::context::{self, Layer};
 use crate::build::{Build, Environment, Manifest};
-use crate::memory::{Memories, PerObject};
+use crate::components::{Access, Error as TopologyError, RecordWrite, Silence};
 use crate::observe::{ObjectKey, Observed};
+use crate::per_object::{Memories, PerObject};
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
-use crate::topology::{Access, Error as TopologyError, RecordWrite, Silence};
 
 pub use reconcile::Pass;
 

@@ -41,8 +41,8 @@ use super::runtime::reported::Reported;
 use super::runtime::stores::{StoredKind, Stores, find};
 use crate::build::{self, Manifest, POD_MONITOR};
 use crate::events::EventReason;
-use crate::memory::{Memories, PerObject};
 use crate::observe::{ClusterIndex, ObjectKey, Observed};
+use crate::per_object::{Memories, PerObject};
 use crate::status::{ClusterView, Trouble, cluster_status, conditions};
 
 pub type Context = ContextWith<Memory>;

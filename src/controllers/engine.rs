@@ -32,15 +32,15 @@ use crate::apply::Applier;
 use crate::build::{self, Environment};
 use crate::client::ServerClock;
 use crate::clock::Clock;
-use crate::election::Fence;
+use crate::components::Components;
 use crate::events::Events;
-use crate::memory::{Memories, PerObject};
+use crate::leader_election::Fence;
 use crate::metrics::{Metrics, QueuedObject, Watched};
 use crate::observe::{
     Change, ClusterIndex, Objects, Scope, observe_objects, observe_optional, observe_resources,
 };
+use crate::per_object::{Memories, PerObject};
 use crate::times::REWIND_TIMEOUT;
-use crate::topology::Topology;
 
 /// Caches of an engine.
 #[derive(Clone)]
@@ -65,7 +65,7 @@ pub struct Dependencies {
     /// Open while this replica leads.
     pub fence: Fence,
     pub environment: Environment,
-    pub topology: Topology,
+    pub components: Components,
     pub server_clock: ServerClock,
     pub metrics: Arc<Metrics>,
     pub cluster_index: Arc<ClusterIndex>,
@@ -251,7 +251,7 @@ impl Engine {
             cluster_index: dependencies.cluster_index,
             environment: dependencies.environment,
             kubernetes: OnceCell::new(),
-            topology: dependencies.topology,
+            components: dependencies.components,
             clock: Clock::start(),
             server_clock: dependencies.server_clock,
             metrics: dependencies.metrics,

@@ -9,7 +9,7 @@ use multigres_crds::v1alpha1::{MultiCell, MultiOrch, MultiShard};
 use super::child::{Context, ContextWith, topology};
 use crate::build::pooler_host;
 use crate::events::EventReason;
-use crate::memory::PerObject;
+use crate::per_object::PerObject;
 use crate::status::Trouble;
 
 /// The times at which cells found their topology empty, until their statuses have them.
@@ -17,7 +17,7 @@ pub type LostAt = PerObject<String>;
 
 /// Registers the poolers of these pods.
 pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String]) -> Result<(), Trouble> {
-    if pods.is_empty() || cx.topology.is_absent() {
+    if pods.is_empty() || cx.components.is_absent() {
         return Ok(());
     }
     // The poolers need the records of their cells, whose loss no watch reports.

@@ -30,9 +30,9 @@ use self::clients::routes;
 use self::instances::{act, first_standbys, joined, primary, silence};
 pub use self::memory::Memory;
 use super::child::{self, Child, ContextWith, Pass, Report, StatusParts, own_fields, topology};
+use crate::components::{Access, Error, RecordWrite};
 use crate::observe::{Change, ObjectKey, Observed};
 use crate::status::{Survey, Trouble};
-use crate::topology::{Access, Error, RecordWrite};
 
 pub type Context = ContextWith<Memory>;
 

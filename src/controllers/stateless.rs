@@ -17,9 +17,9 @@ use super::child::{
 use super::lost_topology::{self, LostAt};
 use super::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL};
 use crate::build::{Build, Environment, Manifest, renewed, routes};
+use crate::components::{Access, Error, RecordWrite};
 use crate::observe::ObjectKey;
 use crate::status::{Requirement, Survey, Trouble};
-use crate::topology::{Access, Error, RecordWrite};
 
 impl Child for MultiAdmin {
     own_fields!(MultiAdminStatus, (), ());
@@ -156,7 +156,7 @@ impl Child for MultiCell {
         if let Some(pod) = registered_in(self, cx, global).await {
             return Err(Error::InUse { pod, cell: self.spec.cell.clone() });
         }
-        cx.topology.records.remove_cell(global, &self.spec).await
+        cx.components.records.remove_cell(global, &self.spec).await
     }
 
     /// A gateway exits if it cannot register.
@@ -174,7 +174,7 @@ impl Child for MultiCell {
             }
         }
         let global = topology::access(cx, self, &self.spec.global_topology).await?;
-        topology::written(cx.topology.records.ensure_cell(&global, &self.spec).await)
+        topology::written(cx.components.records.ensure_cell(&global, &self.spec).await)
     }
 
     fn status_from(&self, survey: &Survey, findings: CellFindings, parts: StatusParts) -> Self::Status {
@@ -202,7 +202,7 @@ pub async fn registered_in(cell: &MultiCell, cx: &Context, global: &Access) -> O
     for shard in shards_of(cell, cx) {
         // The topology lists the poolers even if the credentials to ask them are missing.
         let access = topology::of_shard(&shard, cx).await.unwrap_or_else(|_| global.clone());
-        let roles = cx.topology.poolers.roles(&access, &shard.spec).await;
+        let roles = cx.components.poolers.roles(&access, &shard.spec).await;
         let found = roles.members.into_iter().find(|(_, member)| member.id.cell == cell.spec.cell);
         if let Some((pod, _)) = found {
             return Some(pod);

@@ -76,8 +76,8 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
+    use crate::components::testing::reply;
     use crate::logging::LogArgs;
-    use crate::topology::testing::reply;
 
     const EXPORT: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 

@@ -8,7 +8,7 @@ use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType::Gauge;
 
 use super::objects::{self, ObjectFamily, ObjectLabels};
-use crate::memory::{Gathered, PerObject};
+use crate::per_object::{Gathered, PerObject};
 
 /// Namespace, cluster and name of a database.
 pub type DatabaseLabels = [String; 3];

@@ -20,8 +20,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::health;
 use super::objects::{self, ObjectFamily, ObjectLabels};
-use crate::election::Fence;
-use crate::memory::{Gathered, PerObject};
+use crate::leader_election::Fence;
+use crate::per_object::{Gathered, PerObject};
 use crate::status::health::Figures;
 use crate::status::space::Usage;
 

@@ -7,8 +7,8 @@ use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::metrics::MetricType::Gauge;
 
 use super::objects::{self, ObjectFamily, ObjectLabels};
+use crate::components::Ages;
 use crate::status::health::Figures;
-use crate::topology::Ages;
 
 const OF_INSTANCES: [ObjectFamily<Figures>; 5] = [
     ("replay_lag_bytes", "WAL of the primary that a standby has left to replay", Gauge, |it| it.lag_bytes),

@@ -10,7 +10,7 @@ use prometheus_client::metrics::MetricType::Gauge;
 use tokio::time::Instant;
 
 use super::objects::{self, ObjectFamily, ObjectLabels};
-use crate::memory::{Gathered, PerObject};
+use crate::per_object::{Gathered, PerObject};
 
 /// An object that waits for its reconciliation.
 #[derive(Clone, Copy, Debug)]

@@ -12,9 +12,9 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::election::Fence;
+use crate::components::{Ages, Health};
+use crate::leader_election::Fence;
 use crate::status::health::Figures;
-use crate::topology::{Ages, Health};
 
 const DENIED: ReviewAnswer = ReviewAnswer {
     phase: multigres_webhooks::admit::Phase::Validate,

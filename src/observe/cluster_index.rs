@@ -8,7 +8,7 @@ use multigres_crds::v1alpha1::MultigresCluster;
 use multigres_webhooks::knowledge::footprint::{Footprint, Neighbor, Neighbors};
 use parking_lot::RwLock;
 
-use crate::memory::Entries;
+use crate::per_object::Entries;
 
 /// The clusters of all watches.
 #[derive(Debug, Default)]

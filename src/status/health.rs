@@ -11,7 +11,7 @@ use multigres_planner::succession::MAX_LAG;
 use multigres_webhooks::report::quote;
 
 use super::{ConditionState, Trouble};
-use crate::topology::{Ages, Health};
+use crate::components::{Ages, Health};
 
 // `alerts.yaml` has the same limits.
 const LAG_SECONDS: i64 = 300;

@@ -56,7 +56,7 @@ fn the_times_of_a_shard_are_in_order() {
     ascending("only a dead backup counts as over", &[LOOK_INTERVALS.1, unpolled, ended, SILENCE]);
 
     let pause = after(include_str!("../../agent/src/wal/restore.rs"), "const REST: u64 = ");
-    let distrust = after(include_str!("../topology/consensus/votes.rs"), "modification > '");
+    let distrust = after(include_str!("../components/consensus/votes.rs"), "modification > '");
     ascending("a pause is not taken for the end of the archive", &[pause, distrust]);
     let permit = after(include_str!("../../planner/src/logins/votes.sql"), "modification < '");
     ascending("the permit to vote outlasts the call that gives it", &[BOUND, permit]);

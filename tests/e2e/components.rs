@@ -9,7 +9,7 @@ use kube::api::ListParams;
 use kube::{Api, Client, ResourceExt};
 use multigres_crds::{defaults, labels, names};
 use multigres_operator::build::internal_tls::VOLUME;
-use multigres_operator::topology::proto::etcd::{RangeRequest, RangeResponse};
+use multigres_operator::components::proto::etcd::{RangeRequest, RangeResponse};
 use prost::Message;
 use testbed::{Entrance, Node};
 use tokio::time::timeout;

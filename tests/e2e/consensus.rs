@@ -8,7 +8,7 @@ use kube::ResourceExt;
 use kube::api::ListParams;
 use multigres_crds::labels;
 use multigres_operator::build::ports::POOLER_GRPC;
-use multigres_operator::topology::proto::multigres::{Id, ShardRule, StatusResponse};
+use multigres_operator::components::proto::multigres::{Id, ShardRule, StatusResponse};
 use tokio::time::timeout;
 
 use crate::cluster::{Cluster, Manifest};

@@ -14,16 +14,16 @@ use kube::{Client, Config, ResourceExt};
 use multigres_crds::v1alpha1::{MultiShardSpec, Truth};
 use multigres_operator::build::Environment;
 use multigres_operator::client::Clients;
+use multigres_operator::components::{
+    Access, BackupOrder, Backups, Components, Error, EtcdState, Mode, PoolerId, PoolerState, Poolers, Role,
+    Roles, Run, Servers, StoredBackup,
+};
 use multigres_operator::controllers::{Dependencies, Engine};
-use multigres_operator::election::{self, Election};
+use multigres_operator::leader_election::{self, Election};
 use multigres_operator::leadership::{LeaderTasks, lead};
 use multigres_operator::metrics::Metrics;
 use multigres_operator::observe::{ClusterIndex, Scope};
 use multigres_operator::server::Readiness;
-use multigres_operator::topology::{
-    Access, BackupOrder, Backups, Error, EtcdState, Mode, PoolerId, PoolerState, Poolers, Role, Roles, Run,
-    Servers, StoredBackup, Topology,
-};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -96,7 +96,7 @@ impl Backups for Joined {
     }
 }
 
-impl From<Joined> for Topology {
+impl From<Joined> for Components {
     fn from(fake: Joined) -> Self {
         let fake = Arc::new(fake);
         Self { servers: fake.clone(), poolers: fake.clone(), backups: fake, ..Self::new(Mode::Simulated) }
@@ -125,7 +125,7 @@ pub async fn run_engine(
         watches: clients.watches()?,
         fence: election.fence(),
         environment: Environment::default(),
-        topology: topology.into(),
+        components: topology.into(),
         server_clock: clients.server_clock(),
         metrics: Arc::new(Metrics::new()),
         cluster_index: Arc::new(ClusterIndex::default()),
@@ -144,7 +144,7 @@ pub struct Leader {
 impl Leader {
     /// Starts the engine, and waits until it leads.
     pub async fn start(installation: &Installation, namespace: &Namespace<'_>, kubeconfig: &Path) -> Self {
-        let (identity, shutdown) = (election::identity(), CancellationToken::new());
+        let (identity, shutdown) = (leader_election::identity(), CancellationToken::new());
         let topology = Joined { client: namespace.client(), namespace: namespace.name.clone() };
         let (kubeconfig, expected, token) = (kubeconfig.to_owned(), identity.clone(), shutdown.clone());
         let end = tokio::spawn(async move { run_engine(&kubeconfig, topology, identity, token).await });

@@ -68,7 +68,8 @@ async fn the_records_of_a_deleted_cluster_go_with_it() {
         "spec": { "cluster": "small", "database": "app" },
     });
     namespace.apply(&request.to_string()).await.unwrap();
-    let is_taken = || async { backups.get("by-hand").await.unwrap().status.filter(|it| it.is_complete()) };
+    let is_taken =
+        || async { backups.get("by-hand").await.unwrap().status.filter(MultigresBackupStatus::is_complete) };
     eventually("the backup is taken", is_taken).await.unwrap();
     assert!(backups.get_opt("old").await.unwrap().is_some());
 

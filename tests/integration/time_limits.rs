@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
 use multigres_operator::client::evict;
-use multigres_operator::{election, signal};
+use multigres_operator::{leader_election, signal};
 use serde_json::{Value, json};
 use testbed::{Answer, Options, ProcessGroup, Proxy};
 use tokio::time::{Instant, sleep};
@@ -36,7 +36,7 @@ async fn leads_until_sigterm() {
     });
     let client = Client::try_from(config(admin.as_ref()).await).unwrap();
     let topology = Joined { client, namespace };
-    run_engine(kubeconfig.as_ref(), topology, election::identity(), shutdown).await.unwrap();
+    run_engine(kubeconfig.as_ref(), topology, leader_election::identity(), shutdown).await.unwrap();
 }
 
 /// Changes the pod template of every instance.

@@ -14,15 +14,15 @@ use std::{fs, io};
 use anyhow::{Context as _, bail};
 use futures::future::join_all;
 use multigres_crds::v1alpha1::{MultiCellSpec, MultiShardSpec, Truth};
-use multigres_operator::topology::desired::{
+use multigres_operator::components::desired::{
     cell_key, database_key, desired_cell, desired_database, mark_key, pooler_id, pooler_key,
 };
-use multigres_operator::topology::proto::multigres::{
+use multigres_operator::components::proto::multigres::{
     Id, MultiPooler, PoolerServingStatus, PoolerType, ShardKey,
 };
-use multigres_operator::topology::{
-    Access, Client, ClientCredentials, ComponentTls, Error, Etcd, Mode, Pods, PoolerId, Poolers, RecordWrite,
-    Records, Roles, Servers, Sql, Tenant, Topology,
+use multigres_operator::components::{
+    Access, Client, ClientCredentials, ComponentTls, Components, Error, Etcd, Mode, Pods, PoolerId, Poolers,
+    RecordWrite, Records, Roles, Servers, Sql, Tenant,
 };
 use prost::Message;
 use serde_json::json;
@@ -329,7 +329,7 @@ async fn nothing_is_called_or_known_unless_the_topology_is_online() -> anyhow::R
     let (listener, address) = silent();
     listener.set_nonblocking(true)?;
     let (cell, shard, id) = (cell(&address), shard(), PoolerId::default());
-    for topology in [Mode::Absent, Mode::Simulated].map(Topology::new) {
+    for topology in [Mode::Absent, Mode::Simulated].map(Components::new) {
         let access = topology.access(tenant("ns", "c", "1"), &cell.global_topology, None);
         assert_eq!(topology.servers.reachable(&access).await, Truth::Unknown);
         assert_eq!(topology.poolers.roles(&access, &shard).await, Roles::default());

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::*;
 
-const FREE_RESERVE: &str = include_str!("../../src/topology/postgres/free_reserve.sql");
+const FREE_RESERVE: &str = include_str!("../../src/components/postgres/free_reserve.sql");
 const WAITING: &str = "select count(*) from pg_stat_activity where wait_event = 'SyncRep'";
 
 #[tokio::test]

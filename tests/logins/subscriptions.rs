@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use multigres_operator::topology::{Inspection, SYNCHRONIZE_SUBSCRIPTIONS};
+use multigres_operator::components::{Inspection, SYNCHRONIZE_SUBSCRIPTIONS};
 
 use super::*;
 
-const INSPECTION: &str = include_str!("../../src/topology/postgres/inspection.sql");
+const INSPECTION: &str = include_str!("../../src/components/postgres/inspection.sql");
 
 #[tokio::test]
 async fn subscriptions_that_wait_for_no_standby_are_found_and_corrected_in_each_database() {

@@ -51,9 +51,9 @@ mod tests {
         // The commands do not handle requests.
         "src/cli/",
         // It lasts for one operation of a controller.
-        "src/topology/etcd.rs",
+        "src/components/etcd.rs",
         // Only used by a test.
-        "src/topology/postgres/backups.rs",
+        "src/components/postgres/backups.rs",
     ];
 
     #[test]

@@ -27,7 +27,7 @@ use super::session::Session;
 use super::{INTERRUPTED, print_line, status};
 use crate::cli::{Exit, VERSION};
 use crate::controllers::workload_kinds;
-use crate::election::LEASE;
+use crate::leader_election::LEASE;
 use crate::{install, signal};
 
 /// Collect the state and the logs of a cluster into a directory

@@ -9,7 +9,7 @@ use super::{Context, volumes};
 /// True while a shard has no connection Secrets, and neither its Services nor those of its gateways lead to it.
 pub fn is_closed(shard: &MultiShard, cx: &Context) -> bool {
     // Fake nodes take no backups, and a single instance has no elections.
-    if !cx.topology.finds_backups || shard.spec.durability_policy.is_single() {
+    if !cx.components.finds_backups || shard.spec.durability_policy.is_single() {
         return false;
     }
     match shard.status.as_ref().filter(|_| shard.is_initialized()) {

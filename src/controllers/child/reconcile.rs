@@ -19,13 +19,13 @@ use super::{
     Child, Context, ContextWith, Report, StatusParts, agent, lost_image, pods, startup_secrets, upgrade,
 };
 use crate::build::Manifest;
+use crate::components::RecordWrite;
 use crate::controllers::runtime::context::Error;
 use crate::controllers::runtime::controller::Controlled;
 use crate::controllers::runtime::intervals::{FAST_POLL_INTERVAL, POLL_INTERVAL, cache_poll};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::{Circumstances, ConditionState, Survey, Trouble, child_conditions, conditions};
-use crate::topology::RecordWrite;
 use multigres_crds::v1alpha1::{IMPORTED, RECOVERED};
 
 impl<K: Child> Controlled for K {

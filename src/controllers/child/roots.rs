@@ -70,12 +70,15 @@ async fn claim_root<K: Child>(
     root: &TopologyReference,
     marks: bool,
 ) -> Result<(), Trouble> {
-    if cx.topology.is_absent() {
+    if cx.components.is_absent() {
         return Ok(());
     }
     let access = topology::access(cx, child, root).await?;
-    let result =
-        if marks { cx.topology.records.claim_root(&access) } else { cx.topology.records.check_root(&access) };
+    let result = if marks {
+        cx.components.records.claim_root(&access)
+    } else {
+        cx.components.records.check_root(&access)
+    };
     topology::written(result.await)
 }
 

@@ -13,9 +13,9 @@ use multigres_planner::Reason;
 
 use super::Context;
 use crate::api_error;
+use crate::components::{Pods, Tenant};
 use crate::observe::{ObjectKey, Objects};
 use crate::status::Trouble;
-use crate::topology::{Pods, Tenant};
 
 /// The namespace whose uid identifies a Kubernetes cluster. It cannot be deleted.
 pub const IDENTITY: &str = "kube-system";
@@ -90,7 +90,7 @@ pub async fn of(cx: &Context, object: &impl InCluster) -> Result<Tenant, Trouble
     let (namespace, cluster) = (object.namespace_str().to_owned(), object.cluster_name().to_owned());
     let is_standalone = object.is_standalone();
     let pods = NamespacePods { namespace: namespace.clone(), objects: cx.objects.clone() };
-    let kubernetes = if cx.topology.is_absent() {
+    let kubernetes = if cx.components.is_absent() {
         String::new()
     } else {
         cx.kubernetes.get_or_try_init(|| identity(&cx.client)).await?.clone()

@@ -13,9 +13,9 @@ use multigres_planner::Reason;
 
 use super::tenant::{self, InCluster};
 use super::{Context, secrets};
+use crate::components::{Access, ClientCredentials, ComponentTls, Error, Silence};
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, ClientCredentials, ComponentTls, Error, Silence};
 
 /// Access to a topology that an object uses.
 pub async fn access(
@@ -28,11 +28,11 @@ pub async fn access(
     // Without a client certificate, the components use plain text, even if a CA is configured. So the operator does
     // too.
     let Some(client) = topology.client_certificate() else {
-        return Ok(cx.topology.access(tenant, topology, None));
+        return Ok(cx.components.access(tenant, topology, None));
     };
     let authority = tls.and_then(|tls| tls.ca_secret_ref.as_ref());
     let credentials = credentials(cx, object, authority, client).await?;
-    Ok(cx.topology.access(tenant, topology, Some(credentials)))
+    Ok(cx.components.access(tenant, topology, Some(credentials)))
 }
 
 /// Access to the topology of a shard, and to its poolers and orchestrators.
@@ -93,7 +93,7 @@ pub async fn observe_external<K: InCluster>(
         return (Truth::False, None);
     };
     let (reachable, state) =
-        tokio::join!(cx.topology.servers.reachable(&access), cx.topology.servers.etcd(&access));
+        tokio::join!(cx.components.servers.reachable(&access), cx.components.servers.etcd(&access));
     if reachable == Truth::False {
         forget_credentials(cx, object);
     }
@@ -157,7 +157,7 @@ pub async fn execute(
     statements: String,
 ) -> Result<Option<String>, Trouble> {
     let access = of_shard(shard, cx).await?;
-    match cx.topology.sql.execute(&access, &shard.spec, statements).await {
+    match cx.components.sql.execute(&access, &shard.spec, statements).await {
         Err(Error::Refused { why, .. }) => {
             Err(Trouble::passing(Reason::RolesRefused, format!("PostgreSQL refuses: {why}")))
         }

@@ -61,7 +61,7 @@ pub async fn limit_to_one_cell(
     children: &mut Children,
 ) -> Option<Duration> {
     // Without a topology client, the operator cannot see when the startup is complete.
-    if cx.topology.is_absent() {
+    if cx.components.is_absent() {
         return None;
     }
     let mut by_root: HashMap<&str, Vec<&MultiShard>> = HashMap::new();

@@ -10,10 +10,10 @@ use multigres_crds::{address, labels, names, resolve};
 use multigres_planner::Reason;
 
 use super::{Context, tls_rollout};
+use crate::components::Error;
 use crate::controllers::child::topology;
 use crate::controllers::stateless::registered_in;
 use crate::status::Trouble;
-use crate::topology::Error;
 
 /// Succeeds once nothing uses the etcd of a cell. If the cell itself is removed, removes its records.
 pub async fn prepare(cluster: &MultigresCluster, cx: &Context, cell: &str) -> Result<(), Trouble> {

@@ -13,7 +13,7 @@ use crate::controllers::runtime::stores::find;
 /// Leaves the lead of each database where it is, until the next leading shard is initialized.
 pub fn keep(cx: &Context, shards: &mut [MultiShard]) {
     // Without a topology client, no shard is ever initialized.
-    if cx.topology.is_absent() {
+    if cx.components.is_absent() {
         return;
     }
     for database in shards.chunk_by_mut(|one, other| one.spec.database == other.spec.database) {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use self::server::Server;
 use super::*;
-use crate::topology::Mode;
+use crate::components::Mode;
 
 mod broken;
 mod certificates;
@@ -41,13 +41,13 @@ fn cluster(name: &str) -> Value {
     cluster
 }
 
-fn dependencies(client: Client, topology: impl Into<Topology>) -> Dependencies {
+fn dependencies(client: Client, topology: impl Into<Components>) -> Dependencies {
     Dependencies {
         client: client.clone(),
         watches: client,
         fence: Fence::for_tests().0,
         environment: Environment::default(),
-        topology: topology.into(),
+        components: topology.into(),
         server_clock: ServerClock::default(),
         metrics: Arc::new(Metrics::new()),
         cluster_index: Arc::default(),
@@ -76,7 +76,7 @@ async fn run_engine(engine: Engine, observed: impl Future<Output = ()>) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_remembered_of_deleted_clusters() {
     let server = Server::default();
-    let dependencies = dependencies(server.client(), Topology::new(Mode::Absent));
+    let dependencies = dependencies(server.client(), Components::new(Mode::Absent));
     let metrics = dependencies.metrics.clone();
     let engine = Engine::new(&Scope::All, dependencies);
     let caches = engine.caches();

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::memory::{Memories, PerObject};
+use crate::per_object::{Memories, PerObject};
 
 /// Number of consecutive failures, by object. The wait doubles with each one.
 pub struct Backoffs(PerObject<u32>);

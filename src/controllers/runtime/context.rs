@@ -21,13 +21,13 @@ use crate::apply::{Applier, ApplyError, Outcome, OwnerReference, patch_params};
 use crate::build::Environment;
 use crate::client::{ServerClock, timed_out};
 use crate::clock::Clock;
-use crate::election::Fence;
+use crate::components::Components;
 use crate::events::Events;
-use crate::memory::{Memories, PerObject};
+use crate::leader_election::Fence;
 use crate::metrics::{Metrics, QueuedObject};
 use crate::observe::{Change, ClusterIndex, ObjectKey, Objects, Observed, Received};
+use crate::per_object::{Memories, PerObject};
 use crate::status::{Trouble, is_starting};
-use crate::topology::Topology;
 
 /// The clients and caches that all controllers share.
 pub struct Context {
@@ -48,7 +48,7 @@ pub struct Context {
     /// Identity of the Kubernetes cluster, once it was needed.
     pub kubernetes: OnceCell<String>,
     /// The running components of Multigres.
-    pub topology: Topology,
+    pub components: Components,
     /// The clock.
     pub clock: Clock,
     /// The clock of the API server.

@@ -25,8 +25,8 @@ use super::context::{Context, Error};
 use super::stores::Waker;
 use super::work_queue::{Group, WorkQueue};
 use crate::logging::RECONCILIATIONS;
-use crate::memory::PerObject;
 use crate::observe::{ClusterIndex, ObjectKey};
+use crate::per_object::PerObject;
 
 /// Changes within this time are reconciled together, as during a rollout or a restart.
 const DEBOUNCE: Duration = Duration::from_millis(20);

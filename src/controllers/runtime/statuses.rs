@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::memory::{Memories, PerObject};
+use crate::per_object::{Memories, PerObject};
 use crate::status::is_news;
 
 /// The statuses that this process has written, and those that are delayed, by object.

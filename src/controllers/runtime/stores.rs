@@ -12,9 +12,9 @@ use multigres_crds::v1alpha1::*;
 use multigres_crds::{children_by, kinds, labels, with_type};
 use tokio_util::sync::CancellationToken;
 
-use crate::memory::PerObject;
 use crate::metrics::QueuedObject;
 use crate::observe::ObjectKey;
+use crate::per_object::PerObject;
 
 /// Triggers the reconciliation of objects of a kind. While this process does not lead, it does nothing.
 #[derive(Clone)]
@@ -53,7 +53,7 @@ impl<K: HasKind + Clone + 'static> Waker<K> {
     /// A waker without objects.
     #[cfg(test)]
     pub fn for_tests(leading: &CancellationToken) -> (Self, UnboundedReceiver<ObjectKey>) {
-        let queue = PerObject::new(&crate::memory::Memories::default(), "queue");
+        let queue = PerObject::new(&crate::per_object::Memories::default(), "queue");
         Self::new(leading, kube::runtime::reflector::store().0, queue)
     }
 }

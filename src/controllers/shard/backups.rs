@@ -36,10 +36,10 @@ use self::report::{announce, report};
 use self::schedules::follow;
 use self::tasks::{Order, TaskContext};
 use super::Context;
+use crate::components::{Access, Expiry, PoolerId, Roles};
 use crate::controllers::child::{topology, upgrade};
 use crate::status::ConditionState;
 use crate::status::backups::BACKED_UP;
-use crate::topology::{Access, Expiry, PoolerId, Roles};
 
 pub use self::archive::check as check_archive;
 pub use self::mark::{foreign_prefix, is_confirmed, stranger};

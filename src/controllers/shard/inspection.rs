@@ -23,10 +23,10 @@ use super::Context;
 use super::instances::ends;
 use super::volumes::space;
 use crate::build::reload::Configuration;
+use crate::components::{Access, Finding, Health, Inspection, Roles};
 use crate::controllers::child::topology;
 use crate::status::health::{self, Figures};
 use crate::status::{ConditionState, Trouble};
-use crate::topology::{Access, Finding, Health, Inspection, Roles};
 
 /// Shortest time between two inspections. The poll of a shard starts the next one.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -278,7 +278,7 @@ impl Inspector<'_> {
         let members: Vec<_> =
             roles.members.iter().filter(|(pod, member)| !(member.stopped || roles.is_silent(pod))).collect();
         let asked =
-            members.iter().map(|(_, member)| cx.topology.sql.inspect(global, &shard.spec, &member.id));
+            members.iter().map(|(_, member)| cx.components.sql.inspect(global, &shard.spec, &member.id));
         let findings = join_all(asked).await;
         self.note_figures(members.iter().map(|(pod, _)| *pod).zip(&findings));
         self.note_refusals(members.iter().map(|(pod, _)| *pod).zip(&findings));

@@ -33,11 +33,11 @@ use super::Context;
 use super::clients::certificates;
 use crate::apply::OwnerReference;
 use crate::build::secrets::{monitor, role_connection};
+use crate::components::Roles;
 use crate::controllers::child::{closed, secrets, topology};
 use crate::events::EventReason;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::Roles;
 
 /// Interval at which PostgreSQL is asked for the roles even if the spec and all Secrets are unchanged.
 const CHECK_INTERVAL: Duration = Duration::from_mins(10);

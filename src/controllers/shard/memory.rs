@@ -13,8 +13,8 @@ use super::instances::Task;
 use super::instances::readiness::ReadySince;
 use super::{clients, inspection, instances, logins, restore, volumes};
 use crate::controllers::runtime::stores::Waker;
-use crate::memory::{Memories, PerObject};
 use crate::metrics::{Metrics, ShardFacts};
+use crate::per_object::{Memories, PerObject};
 
 /// The state of the controller of shards.
 pub struct Memory {

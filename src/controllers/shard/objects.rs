@@ -59,7 +59,7 @@ pub async fn apply(
 
     let growth = Growth {
         is_stopped: pass.is_stopped() || backups::foreign_prefix(shard, cx).is_some(),
-        readers_wait: !cx.topology.is_absent() && !seen.state.roles.is_led(),
+        readers_wait: !cx.components.is_absent() && !seen.state.roles.is_led(),
     };
     let (mut replicas, budget) = sizes(shard, &seen.state, decision);
     for (pool, present) in growth.limits(shard, cx, pass.built) {
@@ -131,7 +131,7 @@ fn pool_of<'s>(shard: &'s MultiShard, set: &Manifest) -> Option<&'s ShardPool> {
 
 /// The facts by which a starting instance judges its data. Fake nodes run no agent.
 async fn about_data(shard: &MultiShard, cx: &Context, state: &ShardState, built: &[Manifest]) -> ShardFacts {
-    if cx.topology.is_absent() {
+    if cx.components.is_absent() {
         return ShardFacts::default();
     }
     let retained = volumes::retained(shard, cx, built);

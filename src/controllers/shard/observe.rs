@@ -22,9 +22,9 @@ use super::volumes::{growth, space};
 use super::{Context, backups, import};
 use crate::build::reload::{self, Configuration};
 use crate::build::{Manifest, ShardFacts};
+use crate::components::Roles;
 use crate::controllers::child::{certificate_in_use, topology, upgrade, volumes, window};
 use crate::observe::{ObjectKey, Observed};
-use crate::topology::Roles;
 
 /// Everything that was observed about a shard.
 pub struct Seen {
@@ -156,7 +156,7 @@ fn handovers(MultiShard { spec, status, .. }: &MultiShard, is_under_way: bool) -
 async fn roles(shard: &MultiShard, cx: &Context) -> Roles {
     let lost = commits::lost_primary(shard, cx);
     let mut roles = match topology::of_shard(shard, cx).await {
-        Ok(global) => cx.topology.poolers.roles_without(&global, &shard.spec, lost.as_deref()).await,
+        Ok(global) => cx.components.poolers.roles_without(&global, &shard.spec, lost.as_deref()).await,
         Err(trouble) => return Roles { unseen: vec![trouble.message], ..Roles::default() },
     };
     if roles.primary.is_some() && roles.primary == commits::hung_primary(shard, cx) {

@@ -314,7 +314,7 @@ async fn archive_source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) {
         |source: &Arc<MultiShard>| source.status.as_ref().is_some_and(|it| it.serving_writes == Truth::True);
     if let Some(source) = source_shard(shard, cx, from).filter(serves)
         && from.repository.is_none()
-        && !cx.topology.is_absent()
+        && !cx.components.is_absent()
         && let Ok(global) = crate::controllers::child::topology::of_shard(&source, cx).await
         && let Err(error) = global.archive_now(&source.spec, false).await
     {

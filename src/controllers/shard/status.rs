@@ -18,11 +18,11 @@ use super::instances::first_standbys::requirement;
 use super::observe::Seen;
 use super::readings::Readings;
 use super::upkeep::Done;
+use crate::components::Roles;
 use crate::controllers::child::{Report, StatusParts};
 use crate::controllers::runtime::intervals::{POLL_INTERVAL, fast_poll};
 use crate::status::space::filling;
 use crate::status::{ConditionState, Requirement, Survey, Trouble};
-use crate::topology::Roles;
 
 /// Summarizes a pass. The status keeps the values that the pass has not observed.
 pub fn report(

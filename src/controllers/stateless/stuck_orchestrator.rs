@@ -26,14 +26,14 @@ pub async fn replace(orch: &MultiOrch, cx: &Context) -> Result<(), Trouble> {
     let not_ready = condition(orch.conditions(), READY).filter(|ready| ready.status == "False");
     let has_lasted =
         not_ready.is_some_and(|ready| now.duration_since(ready.last_transition_time.0) >= PATIENCE);
-    if spec.paused || !has_lasted || cx.topology.is_absent() {
+    if spec.paused || !has_lasted || cx.components.is_absent() {
         return Ok(());
     }
     let pods = pods::list(cx, orch.namespace_str(), spec.labels().selector()).await.unwrap_or_default();
     let desired = orch.status.as_ref().map_or(0, |status| status.desired_replicas);
     let Some(pod) = next(&pods, desired, now) else { return Ok(()) };
     let global = topology::access(cx, orch, &spec.global_topology).await?;
-    if cx.topology.servers.reachable(&global).await != Truth::True {
+    if cx.components.servers.reachable(&global).await != Truth::True {
         return Ok(());
     }
     let (name, uid) = (pod.name_any(), pod.uid().unwrap_or_default());

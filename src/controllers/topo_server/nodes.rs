@@ -18,9 +18,9 @@ use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{ContextWith, Report, pods, window};
 use crate::controllers::runtime::intervals::RESYNC_INTERVAL;
 use crate::events::EventReason;
-use crate::memory::PerObject;
 use crate::nodes::spread::Layout;
 use crate::observe::ObjectKey;
+use crate::per_object::PerObject;
 use crate::status::Trouble;
 
 /// Time for which all members must have been ready before one moves. The components reconnect in that time.

@@ -8,10 +8,10 @@ use multigres_crds::v1alpha1::{TopoServer, TopoServerStatus, TopologyReference, 
 use multigres_planner::etcd::{self, EtcdMember, Listener, MemberPlan, MemberPod, Peer, PodState};
 
 use crate::build;
+use crate::components::{Access, EtcdState};
 use crate::controllers::child::{Context, pods, topology};
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, EtcdState};
 
 const ETCD: &str = "etcd";
 /// Largest number of members.
@@ -101,7 +101,7 @@ pub async fn observe(server: &TopoServer, cx: &Context) -> EtcdObservation {
     let mut plan = plan(&pods, wanted, listed);
     plan.step = plan.step.or_else(|| etcd::readdress(&listeners, listed?, needs_both));
     let is_ready_for_tls = needs_both
-        && (listed.is_some() || cx.topology.is_absent())
+        && (listed.is_some() || cx.components.is_absent())
         && plan == MemberPlan::default()
         && listeners.len() == peers.len()
         && pods.iter().all(|pod| pod.has_certificate);
@@ -172,7 +172,7 @@ async fn etcd_state(cx: &Context, server: &TopoServer, namespace: &str) -> Optio
     let etcd = etcd
         .inspect_err(|trouble| tracing::debug!(trouble.message, "cannot check the members of etcd"))
         .ok()?;
-    let answer = cx.topology.servers.etcd(&etcd).await;
+    let answer = cx.components.servers.etcd(&etcd).await;
     answer.inspect_err(|error| tracing::debug!(%error, "the members of etcd are not known")).ok()
 }
 

@@ -142,7 +142,7 @@ mod tests {
     use multigres_planner::backup::part::{self, Attempt};
 
     use super::*;
-    use crate::topology::StoredBackup;
+    use crate::components::StoredBackup;
 
     fn at(text: &str) -> Time {
         Time(text.parse().unwrap())

@@ -8,9 +8,9 @@ use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::v1alpha1::{READY, condition};
 use multigres_crds::{defaults, names};
-use multigres_operator::topology::Etcd;
-use multigres_operator::topology::desired::mark_key;
-use multigres_operator::topology::proto::etcd::KeyValue;
+use multigres_operator::components::Etcd;
+use multigres_operator::components::desired::mark_key;
+use multigres_operator::components::proto::etcd::KeyValue;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 

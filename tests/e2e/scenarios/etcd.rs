@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::ResourceExt;
 use kube::api::{Api, ListParams};
 use multigres_crds::v1alpha1::{TopoServer, Truth};
-use multigres_operator::topology::proto::etcd::{MemberListRequest, MemberListResponse, PutRequest};
+use multigres_operator::components::proto::etcd::{MemberListRequest, MemberListResponse, PutRequest};
 use serde_json::{Value, json};
 use testbed::Kubectl;
 use tokio::time::{sleep, timeout};

@@ -10,7 +10,7 @@ use kube::api::ListParams;
 use multigres_crds::labels::{INTERNAL_TLS, Labels};
 use multigres_crds::names;
 use multigres_crds::v1alpha1::TlsStage;
-use multigres_operator::topology::proto::etcd::{MemberListRequest, MemberListResponse};
+use multigres_operator::components::proto::etcd::{MemberListRequest, MemberListResponse};
 
 use super::direct::{login, owner};
 use super::logins::written;

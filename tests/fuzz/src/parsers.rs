@@ -3,9 +3,9 @@
 use std::str::from_utf8;
 
 use multigres_crds::{address, quantity};
-use multigres_operator::topology::desired::{CELL, DATABASE};
-use multigres_operator::topology::merge::merge;
-use multigres_operator::topology::proto::multigres::{Cell, Database, MultiPooler};
+use multigres_operator::components::desired::{CELL, DATABASE};
+use multigres_operator::components::merge::merge;
+use multigres_operator::components::proto::multigres::{Cell, Database, MultiPooler};
 use multigres_webhooks::document::path::{FieldPath, PathSet};
 use prost::Message;
 use serde_json::Value;

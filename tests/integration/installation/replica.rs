@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use multigres_operator::election::Loss;
+use multigres_operator::leader_election::Loss;
 use testbed::ProcessGroup;
 use tokio::time::timeout;
 

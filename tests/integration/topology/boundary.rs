@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use multigres_operator::topology::MemberChange;
-use multigres_operator::topology::proto::etcd::KeyValue;
+use multigres_operator::components::MemberChange;
+use multigres_operator::components::proto::etcd::KeyValue;
 
 use super::*;
 

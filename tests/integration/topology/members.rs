@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
-use multigres_operator::topology::{Access, Client, Error, EtcdState, MemberChange, Servers};
+use multigres_operator::components::{Access, Client, Error, EtcdState, MemberChange, Servers};
 use multigres_planner::etcd::{Bootstrap, MemberAction, MemberStep, Peer, PodState, plan};
 use tempfile::TempDir;
 use testbed::binaries::ETCD;
@@ -231,7 +231,7 @@ async fn a_member_without_data_starts_only_if_it_may_join() -> anyhow::Result<()
 async fn a_full_etcd_is_detected_and_rejects_writes() -> anyhow::Result<()> {
     let members = Members::start().await?;
     assert!(!members.all_started().await?.out_of_space);
-    let etcd = multigres_operator::topology::Etcd::new(&members.clients.join(","), None)?;
+    let etcd = multigres_operator::components::Etcd::new(&members.clients.join(","), None)?;
     let mut refused = None;
     for number in 0..64 {
         match etcd.put_if(&format!("/junk/{number}"), vec![0; 1 << 20], 0).await {

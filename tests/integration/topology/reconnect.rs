@@ -1,6 +1,6 @@
 //! The temporary cell that makes gateways connect again.
 
-use multigres_operator::topology::proto::multigres::Cell;
+use multigres_operator::components::proto::multigres::Cell;
 use tokio::io::AsyncReadExt;
 
 use super::*;

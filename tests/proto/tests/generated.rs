@@ -10,7 +10,7 @@ use prost_build::{Config, Module};
 /// With `UPDATE=1`, the test writes the files before it compares them.
 #[test]
 fn generated_messages_are_up_to_date() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src/topology/proto");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src/components/proto");
     let definitions = protox::compile(["etcd.proto", "multigres.proto"], [&folder]).unwrap();
     let definitions =
         definitions.file.into_iter().map(|file| (Module::from_protobuf_package_name(file.package()), file));

@@ -50,7 +50,8 @@ pub fn found_in_child<T: ChildObject>(
     old: Option<&Value>,
     lookup: &dyn Lookup,
 ) -> Vec<String> {
-    summaries(RuleSet::of([rule(id)]).of_child::<T>(
+    summaries(T::findings(
+        &RuleSet::of([rule(id)]),
         &decode_child(new),
         old.map(decode_child).as_ref(),
         lookup,

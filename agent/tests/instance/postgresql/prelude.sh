@@ -20,7 +20,7 @@ restart() {
 
 # Prints the field $1 of the operator's inspection.
 inspect() {
-    psql -XAtq -c "select ($(sed '/^ *--/d' "$SOURCE/topology/postgres/inspection.sql"))->'$1'"
+    psql -XAtq -c "select ($(sed '/^ *--/d' "$SOURCE/components/postgres/inspection.sql"))->'$1'"
 }
 
 # Lays out the further pod $1, which has no data yet.

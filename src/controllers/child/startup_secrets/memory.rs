@@ -8,7 +8,7 @@ use multigres_crds::v1alpha1::ReadSecret;
 use multigres_planner::Moment;
 use multigres_planner::logins::secret_digest;
 
-use crate::memory::{Memories, PerObject};
+use crate::per_object::{Memories, PerObject};
 
 /// The last reading of each Secret, by the object whose pods use it.
 pub struct ReadSecrets(pub(super) PerObject<(Moment, Reading)>);

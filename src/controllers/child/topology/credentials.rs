@@ -9,8 +9,8 @@ use multigres_planner::Moment;
 use serde_json::json;
 
 use crate::controllers::runtime::intervals::FAST_POLL_INTERVAL;
-use crate::memory::{Memories, PerObject};
 use crate::observe::{Observed, content};
+use crate::per_object::{Memories, PerObject};
 use crate::status::Trouble;
 
 /// Secrets with the credentials for topologies and components, and the digests of their versions. So a Secret whose

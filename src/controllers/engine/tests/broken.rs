@@ -8,8 +8,8 @@ use tokio::time::sleep;
 
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
+use crate::components::{Access, Error, EtcdState, Mode, Poolers, Roles, Servers};
 use crate::controllers::engine::*;
-use crate::topology::{Access, Error, EtcdState, Mode, Poolers, Roles, Servers};
 
 const MINUTE: Duration = Duration::from_mins(1);
 
@@ -53,7 +53,7 @@ impl Poolers for Silent {
     }
 }
 
-impl From<Silent> for Topology {
+impl From<Silent> for Components {
     fn from(fake: Silent) -> Self {
         let fake = Arc::new(fake);
         Self { servers: fake.clone(), poolers: fake, ..Self::new(Mode::Simulated) }
@@ -98,7 +98,7 @@ async fn a_missing_secret_is_read_rarely_and_found_soon() {
         let shard = server.get("multishards", "shop", &shard).unwrap_or_default();
         shard["status"].to_string().contains("Secret client does not exist")
     };
-    let engine = Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent)));
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), Components::new(Mode::Absent)));
     let observed = async {
         eventually("the shard reports it", is_missing).await;
         sleep(MINUTE).await;

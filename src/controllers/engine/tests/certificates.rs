@@ -11,8 +11,8 @@ use serde_json::json;
 use super::server::Server;
 use super::{PATIENCE, cluster, dependencies, eventually, run_engine};
 use crate::build::internal_tls;
+use crate::components::Mode;
 use crate::controllers::engine::*;
-use crate::topology::Mode;
 
 const DAY: Duration = Duration::from_hours(24);
 
@@ -45,7 +45,7 @@ async fn a_wrong_clock_affects_only_clusters_without_a_certificate() {
         if exists {
             create_certificate(&server);
         }
-        let dependencies = dependencies(server.client(), Topology::new(Mode::Absent));
+        let dependencies = dependencies(server.client(), Components::new(Mode::Absent));
         if !is_right {
             let date = HeaderValue::from_static("Thu, 01 Jan 1970 00:00:00 GMT");
             dependencies.server_clock.observe(&HeaderMap::from_iter([(DATE, date)]));
@@ -77,7 +77,7 @@ async fn a_certificate_with_other_names_reaches_all_children_at_once() {
             child["status"]["internalCertificate"][field].is_string()
         })
     };
-    let engine = Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent)));
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), Components::new(Mode::Absent)));
     run_engine(engine, async {
         eventually("the children have the certificate", || all_have("digest")).await;
         assert!(!all_have("renewed"));

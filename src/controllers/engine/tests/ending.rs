@@ -5,15 +5,15 @@ use tokio::time::{Instant, sleep};
 
 use super::server::Server;
 use super::{PATIENCE, cluster, dependencies, eventually, run_engine};
+use crate::components::Mode;
 use crate::controllers::engine::*;
-use crate::topology::Mode;
 
 /// An engine with an API server that never answers.
 fn engine() -> Engine {
     let silent = tower::service_fn(|_: axum::http::Request<Body>| {
         std::future::pending::<Result<axum::http::Response<Body>, kube::Error>>()
     });
-    Engine::new(&Scope::All, dependencies(Client::new(silent, "default"), Topology::new(Mode::Absent)))
+    Engine::new(&Scope::All, dependencies(Client::new(silent, "default"), Components::new(Mode::Absent)))
 }
 
 #[tokio::test(start_paused = true)]
@@ -62,7 +62,7 @@ async fn the_engine_ends_at_a_shutdown() {
 #[tokio::test]
 async fn caches_are_kept_up_to_date_until_they_are_dropped() {
     let server = Server::default();
-    let engine = Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent)));
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), Components::new(Mode::Absent)));
     let (running, ended) = oneshot::channel::<()>();
     engine.watches.spawn(async move {
         std::future::pending::<()>().await;

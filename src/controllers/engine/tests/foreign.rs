@@ -10,10 +10,10 @@ use serde_json::json;
 
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
-use crate::controllers::engine::*;
-use crate::topology::{
+use crate::components::{
     Access, BackupOrder, Backups, Error, Mode, Poolers, RecordWrite, Records, Roles, Run, StoredBackup,
 };
+use crate::controllers::engine::*;
 
 /// A topology whose root is foreign until it is handed over.
 #[derive(Clone, Default)]
@@ -46,7 +46,7 @@ impl Records for Root {
     }
 }
 
-impl From<Root> for Topology {
+impl From<Root> for Components {
     fn from(fake: Root) -> Self {
         let fake = Arc::new(fake);
         Self { records: fake, ..Self::new(Mode::Simulated) }
@@ -119,7 +119,7 @@ impl Backups for ForeignPrefix {
     }
 }
 
-impl From<ForeignPrefix> for Topology {
+impl From<ForeignPrefix> for Components {
     fn from(fake: ForeignPrefix) -> Self {
         let fake = Arc::new(fake);
         Self { poolers: fake.clone(), backups: fake, ..Self::new(Mode::Simulated) }

@@ -16,7 +16,7 @@ use super::super::*;
 use super::repairs::create_instances;
 use super::server::{PROTECTED, Server};
 use super::{cluster, dependencies, run_engine};
-use crate::topology::{Commit, Finding, Health};
+use crate::components::{Commit, Finding, Health};
 
 /// Time for several passes.
 const SETTLING: Duration = Duration::from_secs(40);

@@ -15,8 +15,8 @@ use tokio::time::sleep;
 
 use super::server::Server;
 use super::{dependencies, eventually, run_engine};
+use crate::components::{Access, Error, Mode, PoolerId, PoolerState, Poolers, Roles, Sql};
 use crate::controllers::engine::*;
-use crate::topology::{Access, Error, Mode, PoolerId, PoolerState, Poolers, Roles, Sql};
 
 const NAMESPACE: &str = "multigres";
 const ROLE: &str = "app";
@@ -89,7 +89,7 @@ impl Sql for Primaries {
     }
 }
 
-impl From<Primaries> for Topology {
+impl From<Primaries> for Components {
     fn from(fake: Primaries) -> Self {
         let fake = Arc::new(fake);
         Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }

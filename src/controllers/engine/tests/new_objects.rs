@@ -6,7 +6,7 @@ use serde_json::json;
 use super::server::Server;
 use crate::apply::{Applier, CACHE_DELAY, Cached, OwnerReference};
 use crate::build::Manifest;
-use crate::memory::Memories;
+use crate::per_object::Memories;
 
 fn manifest(name: &str, value: &str) -> Manifest {
     let object = json!({ "metadata": { "name": name, "namespace": "ns" }, "data": { "key": value } });

@@ -11,7 +11,7 @@ use super::repairs::{Fixed, create_instances};
 use super::server::Server;
 use super::{dependencies, run_engine};
 use crate::build::data_claim_name;
-use crate::topology::Roles;
+use crate::components::Roles;
 
 const HOSTNAME: &str = "kubernetes.io/hostname";
 const CLAIMS: &str = "persistentvolumeclaims";

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::super::*;
 use super::server::Server;
 use super::{cluster, dependencies, run_engine};
-use crate::topology::Mode;
+use crate::components::Mode;
 
 /// The reads of one Deployment while this many children wait: in ten minutes, and in 80 s after an edit.
 async fn reads_among(children: usize) -> (usize, usize) {
@@ -30,14 +30,17 @@ async fn reads_among(children: usize) -> (usize, usize) {
         reads() - before
     };
     let mut found = (0, 0);
-    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent))), async {
-        reads_in(300).await;
-        found.0 = reads_in(600).await;
-        let mut admin = server.get("multiadmins", "c0", "c0-admin").unwrap();
-        admin["metadata"]["generation"] = 9.into();
-        server.create("multiadmins", admin);
-        found.1 = reads_in(80).await;
-    })
+    run_engine(
+        Engine::new(&Scope::All, dependencies(server.client(), Components::new(Mode::Absent))),
+        async {
+            reads_in(300).await;
+            found.0 = reads_in(600).await;
+            let mut admin = server.get("multiadmins", "c0", "c0-admin").unwrap();
+            admin["metadata"]["generation"] = 9.into();
+            server.create("multiadmins", admin);
+            found.1 = reads_in(80).await;
+        },
+    )
     .await;
     found
 }

@@ -5,9 +5,9 @@ use serde_json::json;
 use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
 use crate::build::POD_MONITOR;
+use crate::components::Mode;
 use crate::controllers::engine::*;
 use crate::observe::ObjectKey;
-use crate::topology::Mode;
 
 /// Names of clusters. The first flag is true if the cluster wants a PodMonitor, the second one if it has one.
 const CLUSTERS: [(&str, bool, bool); 3] =
@@ -40,7 +40,7 @@ async fn pod_monitors_are_reconciled_once_all_are_listed() {
     for cluster in CLUSTERS {
         create(&server, cluster);
     }
-    let engine = Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent)));
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), Components::new(Mode::Absent)));
     let objects = engine.caches().objects;
     let is_known = |name: &str| objects.get(&ObjectKey::new(POD_MONITOR, name, name)).is_some();
     eventually("the first page is known", || is_known("keeps") && is_known("loses")).await;

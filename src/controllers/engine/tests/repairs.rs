@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::super::*;
 use super::server::{PROTECTED, Server};
 use super::{cluster, dependencies, eventually, run_engine};
-use crate::topology::{Access, HiddenFault, Mode, PoolerState, Poolers, Role, Roles};
+use crate::components::{Access, HiddenFault, Mode, PoolerState, Poolers, Role, Roles};
 
 /// A shard whose roles never change.
 pub struct Fixed(pub Roles);
@@ -21,7 +21,7 @@ impl Poolers for Fixed {
     }
 }
 
-impl From<Fixed> for Topology {
+impl From<Fixed> for Components {
     fn from(fake: Fixed) -> Self {
         let fake = Arc::new(fake);
         Self { poolers: fake, ..Self::new(Mode::Simulated) }

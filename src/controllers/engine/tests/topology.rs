@@ -16,14 +16,14 @@ use super::server::Server;
 use super::{cluster, dependencies, eventually, run_engine};
 use crate::apply::MANAGER;
 use crate::build::secrets;
-use crate::controllers::child::finalizer::FINALIZER;
-use crate::controllers::engine::*;
-use crate::topology::{
+use crate::components::{
     Access, Error, EtcdState, Mode, PoolerId, PoolerState, Poolers, RecordWrite, Records, Roles, Servers, Sql,
 };
+use crate::controllers::child::finalizer::FINALIZER;
+use crate::controllers::engine::*;
 
 /// Runs an engine until a condition holds.
-async fn run_until(server: &Server, topology: impl Into<Topology>, what: &str, holds: impl Fn() -> bool) {
+async fn run_until(server: &Server, topology: impl Into<Components>, what: &str, holds: impl Fn() -> bool) {
     let engine = Engine::new(&Scope::All, dependencies(server.client(), topology));
     run_engine(engine, eventually(what, holds)).await;
 }
@@ -60,7 +60,7 @@ impl Sql for Serving {
     }
 }
 
-impl From<Serving> for Topology {
+impl From<Serving> for Components {
     fn from(fake: Serving) -> Self {
         let fake = Arc::new(fake);
         Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
@@ -135,7 +135,7 @@ impl Sql for WithoutRoles {
     }
 }
 
-impl From<WithoutRoles> for Topology {
+impl From<WithoutRoles> for Components {
     fn from(fake: WithoutRoles) -> Self {
         let fake = Arc::new(fake);
         Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }
@@ -178,7 +178,7 @@ impl Servers for Full {
     }
 }
 
-impl From<Full> for Topology {
+impl From<Full> for Components {
     fn from(fake: Full) -> Self {
         let fake = Arc::new(fake);
         Self { servers: fake, ..Self::new(Mode::Simulated) }
@@ -224,7 +224,7 @@ async fn a_removed_cell_is_kept_while_it_has_instances() {
     server.create("pods", json!({"metadata": {"name": "instance", "namespace": "shop", "labels": labels}}));
     let is_there = |name: &str| server.get("multicells", "shop", name).is_some();
     assert!(is_there("shop-a") && is_there("shop-b"));
-    run_until(&server, Topology::new(Mode::Absent), "the other cell is deleted", || !is_there("shop-b"))
+    run_until(&server, Components::new(Mode::Absent), "the other cell is deleted", || !is_there("shop-b"))
         .await;
     assert!(is_there("shop-a"));
 }
@@ -265,7 +265,7 @@ impl Poolers for Leaving {
     }
 }
 
-impl From<Leaving> for Topology {
+impl From<Leaving> for Components {
     fn from(fake: Leaving) -> Self {
         let fake = Arc::new(fake);
         Self { records: fake.clone(), poolers: fake, ..Self::new(Mode::Simulated) }

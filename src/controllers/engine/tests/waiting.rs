@@ -11,7 +11,7 @@ use super::repairs::create_instances;
 use super::server::Server;
 use super::{cluster, dependencies, run_engine};
 use crate::build::job::REQUEST;
-use crate::topology::{Access, Error, Mode, PoolerId, Poolers, Roles, Sql};
+use crate::components::{Access, Error, Mode, PoolerId, Poolers, Roles, Sql};
 
 async fn settle() {
     tokio::time::sleep(Duration::from_mins(10)).await;
@@ -36,7 +36,7 @@ async fn a_shard_gets_delete_only_after_retain_has_reached_its_volumes() {
     let (server, spec) = (Server::default(), shard_of(cluster("shop")).spec);
     server.create("multigresclusters", cluster("shop"));
     let policy = || server.get("multishards", "shop", &spec.names().name()).unwrap()["spec"][POLICY].take();
-    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Topology::new(Mode::Absent))), async {
+    run_engine(Engine::new(&Scope::All, dependencies(server.client(), Components::new(Mode::Absent))), async {
         settle().await;
         // No controller of StatefulSets runs, so this owner from an earlier `Delete` stays.
         let set = server.get("statefulsets", "shop", &spec.names().pool(&spec.pools[0].name)).unwrap();
@@ -89,7 +89,7 @@ impl Sql for Importing {
     }
 }
 
-impl From<Importing> for Topology {
+impl From<Importing> for Components {
     fn from(fake: Importing) -> Self {
         let fake = Arc::new(fake);
         Self { poolers: fake.clone(), sql: fake, ..Self::new(Mode::Simulated) }

@@ -5,8 +5,8 @@ use multigres_planner::upkeep::archive::Archive;
 use multigres_planner::{Moment, Reason};
 
 use super::{access, pooler, recorded};
+use crate::components::{Archiver, Roles};
 use crate::controllers::shard::Context;
-use crate::topology::{Archiver, Roles};
 
 /// Asks the primary about its archiver, if that is due.
 pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, is_awaited: bool) {

@@ -7,11 +7,11 @@ use multigres_planner::{Moment, Reason};
 
 use super::tasks::TaskContext;
 use super::{recorded, task_context};
+use crate::components::{Error, Roles};
 use crate::controllers::child::roots;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::Trouble;
-use crate::topology::{Error, Roles};
 
 /// Longest time between a check and a backup or an expiry, and between checks that do not confirm the owner.
 const FRESH: Duration = Duration::from_mins(1);
@@ -109,7 +109,7 @@ pub async fn check(shard: &MultiShard, cx: &Context, roles: &Roles, writes: bool
 }
 
 async fn mark(TaskContext { cx, global, shard, .. }: TaskContext) {
-    let state = match cx.topology.backups.mark_backups(&global, &shard.spec).await {
+    let state = match cx.components.backups.mark_backups(&global, &shard.spec).await {
         Ok(None) | Err(Error::Absent) => State::Own,
         Ok(Some(why)) if cx.memory.with(&shard, |known| known.inspection.is_taken_over()) => {
             State::Foreign(format!("{REFUSED}: {why}."))

@@ -15,13 +15,13 @@ use multigres_planner::upkeep::server::{Loan, Template};
 use tokio_util::sync::CancellationToken;
 
 use super::mark::Mark;
+use crate::components::Coverage;
 use crate::controllers::runtime::reported::Reported;
 use crate::controllers::runtime::stores::Waker;
-use crate::election::Fence;
-use crate::memory::{Gathered, Memories, PerObject};
+use crate::leader_election::Fence;
 use crate::metrics::ShardGauges;
 use crate::observe::{Change, ObjectKey};
-use crate::topology::Coverage;
+use crate::per_object::{Gathered, Memories, PerObject};
 
 /// Number of times that a backup is taken again after a failure that may pass.
 const REPEATS: usize = 2;

@@ -17,6 +17,7 @@ use multigres_planner::upkeep::repository::Found;
 
 use super::schedules::{schedules, time};
 use super::{archive, is_moving, kept, recorded, server, stranger};
+use crate::components::Mode;
 use crate::controllers::shard::Context;
 use crate::controllers::shard::instances::silence;
 use crate::controllers::shard::restore::drill;
@@ -24,7 +25,6 @@ use crate::events::EventReason;
 use crate::metrics::ShardGauges;
 use crate::status::ConditionState;
 use crate::status::backups::{BACKED_UP, Health, MAX_LISTED, repository, set_ranges};
-use crate::topology::Mode;
 
 /// Status of a shard's backups.
 pub struct BackupReport {
@@ -165,7 +165,7 @@ fn awaits_first(
     said: Option<&ConditionState>,
 ) -> bool {
     // Only real instances take backups.
-    let has_elections = cx.topology.mode == Mode::Online && !shard.spec.durability_policy.is_single();
+    let has_elections = cx.components.mode == Mode::Online && !shard.spec.durability_policy.is_single();
     let is_lacking = found.is_none_or(Found::lacks_election);
     let ready = shard.status.as_ref().and_then(|status| condition(&status.conditions, READY));
     let was_held = ready.is_some_and(|ready| ready.reason == Reason::AwaitingFirstBackup.as_str());

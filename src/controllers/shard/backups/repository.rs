@@ -10,9 +10,9 @@ use tokio::time::timeout;
 
 use super::memory::KnownBackups;
 use super::{access, is_moving, lacks_election, lost_volume, pooler, server};
+use crate::components::{Access, PoolerId, Recheck, Roles, SurveyOrder};
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
-use crate::topology::{Access, PoolerId, Recheck, Roles, SurveyOrder};
 
 /// Notes the circumstances that outdate a survey.
 pub fn observe(shard: &MultiShard, cx: &Context, roles: &Roles) {
@@ -62,7 +62,7 @@ pub async fn survey(shard: &MultiShard, cx: &Context, state: &ShardState) {
     let (cx, shard, reference) = (cx.clone(), shard.clone(), ObjectRef::from_obj(shard));
     tokio::spawn(async move {
         let survey = tokio::select! {
-            survey = timeout(OUTDATED, cx.topology.backups.survey(&global, &shard.spec, &order)) => survey,
+            survey = timeout(OUTDATED, cx.components.backups.survey(&global, &shard.spec, &order)) => survey,
             () = cx.fence.clone().closed() => return,
         };
         match survey {

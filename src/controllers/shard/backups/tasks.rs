@@ -21,13 +21,13 @@ use tokio::time::{sleep, timeout};
 use super::readers::has_reader;
 use super::{pooler, records, server};
 use crate::api_error;
+use crate::components::{
+    Access, BackupOrder, Expiry, PoolerId, Recheck, Roles, Run, StoredBackup, SurveyOrder,
+};
 use crate::controllers::runtime::intervals::POLL_INTERVAL;
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
 use crate::status::progress;
-use crate::topology::{
-    Access, BackupOrder, Expiry, PoolerId, Recheck, Roles, Run, StoredBackup, SurveyOrder,
-};
 
 /// Shortest and longest time between two writes of the progress. It grows with the duration of the backup.
 const PROGRESS_INTERVALS: (Duration, Duration) = (Duration::from_secs(4), Duration::from_mins(1));
@@ -100,7 +100,7 @@ impl TaskContext {
         tracing::info!(record = order.record.name_any(), pod, type_, "a backup begins");
         let attempt = order.attempt(&begun, order.roles.term);
         if let Err(error) =
-            self.cx.topology.backups.begin_backup(&self.global, &self.shard.spec, &attempt).await
+            self.cx.components.backups.begin_backup(&self.global, &self.shard.spec, &attempt).await
         {
             tracing::warn!(record = order.record.name_any(), %error, "the backup may not have begun");
             sleep(REPEAT_INTERVAL).await;
@@ -134,7 +134,7 @@ impl TaskContext {
             let is_fresh = recent.is_none();
             let roles = match recent {
                 Some(roles) => roles,
-                None => self.cx.topology.poolers.roles(&self.global, &self.shard.spec).await,
+                None => self.cx.components.poolers.roles(&self.global, &self.shard.spec).await,
             };
             let now = clock.moment();
             // Busy poolers may not prove that writes are served.
@@ -150,7 +150,7 @@ impl TaskContext {
             if !is_led || record.is_none_or(|record| record.uid_str() != order.record.uid_str()) {
                 "cancelled".clone_into(&mut attempt.attempt);
             }
-            match self.cx.topology.backups.look_at_backup(&self.global, &attempt).await {
+            match self.cx.components.backups.look_at_backup(&self.global, &attempt).await {
                 Ok(Run::Running(copied)) => {
                     known = Some(roles);
                     if now.since(written)

@@ -16,10 +16,10 @@ use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::roles::{PoolerState, Roles};
 
 use crate::build::ports::GATEWAY_POSTGRES;
+use crate::components::Error;
 use crate::controllers::child::{pods, topology};
 use crate::controllers::shard::Context;
 use crate::observe::ObjectKey;
-use crate::topology::Error;
 
 /// Number of passes in which the gateways are told about a loss. A gateway whose member of etcd has died with the same node hears
 /// nothing until it has found another.

@@ -18,6 +18,7 @@ use tokio::time::timeout;
 
 use crate::apply::ApplyError;
 use crate::build::routes::{self, NO_POD};
+use crate::components::{DirectClients, Roles};
 use crate::controllers::child::closed::is_closed;
 use crate::controllers::child::topology;
 use crate::controllers::child::wanted::Holds;
@@ -25,7 +26,6 @@ use crate::controllers::shard::observe::Seen;
 use crate::controllers::shard::{Context, import};
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
-use crate::topology::{DirectClients, Roles};
 
 /// Longest time for which a handover or a failover waits for the API server. The next pass makes up for a missed move.
 const MOVE: Duration = Duration::from_secs(2);

@@ -9,9 +9,9 @@ use multigres_planner::{Moment, Reason};
 use multigres_webhooks::report::{quote, shorten};
 
 use super::Inspector;
+use crate::components::Inspection;
 use crate::controllers::shard::Context;
 use crate::status::{ConditionState, Trouble};
-use crate::topology::Inspection;
 
 /// Interval of the readings, because an owner can begin to use another collation.
 const INTERVAL: Duration = Duration::from_mins(10);

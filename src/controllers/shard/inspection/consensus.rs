@@ -7,9 +7,9 @@ use multigres_webhooks::report::quote;
 
 use super::Inspector;
 use crate::build::direct;
+use crate::components::Roles;
 use crate::events::EventReason;
 use crate::status::Trouble;
-use crate::topology::Roles;
 
 /// The problem of a shard whose main database was dropped.
 pub fn dropped(shard: &MultiShard, roles: &Roles) -> Trouble {

@@ -5,10 +5,10 @@ use multigres_planner::Reason;
 use multigres_planner::shard::ShardState;
 use multigres_webhooks::report::quote;
 
+use crate::components::Roles;
 use crate::controllers::child::startup_secrets;
 use crate::controllers::shard::Context;
 use crate::status::ConditionState;
-use crate::topology::Roles;
 
 /// All conditions that apply.
 pub async fn conditions(shard: &MultiShard, cx: &Context, state: &ShardState) -> Vec<ConditionState> {

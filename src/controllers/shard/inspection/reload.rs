@@ -14,9 +14,9 @@ use multigres_webhooks::report::shorten;
 
 use super::Inspector;
 use crate::build::reload::{Configuration, stored};
+use crate::components::{Inspection, NotReloaded};
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
-use crate::topology::{Inspection, NotReloaded};
 
 /// Time after which a refused configuration is tried again, because the cause may be in the database.
 const RETRY: Duration = Duration::from_mins(1);

@@ -10,10 +10,10 @@ use multigres_webhooks::report::{quote, shorten};
 use postgres_protocol::escape::escape_identifier;
 
 use super::Inspector;
+use crate::components::{Error, Inspection, PoolerId, Roles, SYNCHRONIZE_SUBSCRIPTIONS};
 use crate::controllers::shard::backups;
 use crate::events::EventReason;
 use crate::status::{ConditionState, Trouble};
-use crate::topology::{Error, Inspection, PoolerId, Roles, SYNCHRONIZE_SUBSCRIPTIONS};
 
 /// The answers of the servers that still run as they did. A pod keeps its last answer through a recovery or a rewind, and a
 /// fault in that answer would hide the progress of the step.
@@ -153,7 +153,7 @@ pub async fn synchronize_subscriptions(
     if answer.asynchronous_subscriptions.is_empty() || !may_write || !shard.spec.wants_standbys() {
         return Ok(());
     }
-    cx.topology.sql.query(global, id, SYNCHRONIZE_SUBSCRIPTIONS.to_owned()).await?;
+    cx.components.sql.query(global, id, SYNCHRONIZE_SUBSCRIPTIONS.to_owned()).await?;
     let names = mem::take(&mut answer.asynchronous_subscriptions).join(", ");
     let note = format!("Turned synchronous_commit on for these subscriptions: {}", shorten(&names, 800));
     cx.events.normal(*shard, EventReason::SubscriptionsChanged, note).await;

@@ -16,6 +16,7 @@ use super::task::Running;
 use super::{Task, commits, failover, long_steps};
 use crate::build::{Manifest, ShardFacts, shard_objects};
 use crate::client;
+use crate::components::{Access, HandoverOrder, POSTPONED, PoolerId};
 use crate::controllers::child::termination::terminates;
 use crate::controllers::child::{Pass, objects, topology, volumes};
 use crate::controllers::child::{agent, upgrade};
@@ -27,7 +28,6 @@ use crate::events::EventReason;
 use crate::metrics::RepairKind;
 use crate::observe::ObjectKey;
 use crate::status::Trouble;
-use crate::topology::{Access, HandoverOrder, POSTPONED, PoolerId};
 
 /// Grace period of a deadlocked pod, in seconds. Its pooler cannot shut down, and would use up the usual minute. The
 /// first request must have it, because a kubelet that has begun to stop a container keeps its time.
@@ -255,7 +255,7 @@ impl Actor<'_> {
         tracing::info!(pod, "the instance does not follow the primary; rewinding it");
         tasks.spawn(async move {
             let result = global.rewind_pooler(&shard.spec, &id).await;
-            let is_supported = !result.as_ref().is_err_and(crate::topology::Error::is_unimplemented);
+            let is_supported = !result.as_ref().is_err_and(crate::components::Error::is_unimplemented);
             cx.memory.with(&shard, |known| known.planner.note_rewind(&uid, is_supported, cx.clock.moment()));
             drop(running);
             match result {

@@ -13,11 +13,11 @@ use tokio_util::task::AbortOnDropHandle;
 
 use self::watch::{Fault, Observation, Test, Watch};
 use super::Memory;
+use crate::components::{Commit, PoolerId};
 use crate::controllers::child::topology;
 use crate::controllers::child::upgrade;
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
-use crate::topology::{Commit, PoolerId};
 
 /// The reason for which a hung primary is replaced, for Events.
 pub const HANGS: &str = "its PostgreSQL has finished no commit and written no WAL for 30 s or more";
@@ -160,9 +160,9 @@ fn keep_primary(watched: &mut Option<Watched>, state: &ShardState) -> Option<Wat
 async fn run(shard: MultiShard, cx: Context, primary: PoolerId, report: Sender<Test>) {
     let commits = async {
         let global = topology::of_shard(&shard, &cx).await.map_err(|_| None)?;
-        cx.topology.sql.test_commit(&global, &primary, Commit::Local).await?;
+        cx.components.sql.test_commit(&global, &primary, Commit::Local).await?;
         report.send_replace(Test::Replicating);
-        cx.topology.sql.test_commit(&global, &primary, Commit::Replicated).await
+        cx.components.sql.test_commit(&global, &primary, Commit::Replicated).await
     };
     let result = match commits.await {
         Ok(()) => Test::Passed,

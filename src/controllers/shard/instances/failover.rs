@@ -6,6 +6,7 @@ use multigres_planner::roles::{Roles, Vacancy};
 
 use super::task::Running;
 use super::{Task, commits};
+use crate::components::ElectionOrder;
 use crate::controllers::child::topology;
 use crate::controllers::shard::Context;
 use crate::controllers::shard::clients::gateway_connections::gateways;
@@ -13,7 +14,6 @@ use crate::controllers::shard::clients::routes::PrimaryService;
 use crate::events::EventReason;
 use crate::metrics::ShardFacts;
 use crate::status::Trouble;
-use crate::topology::ElectionOrder;
 
 /// Holds an election in the background. Without a vacancy, it repeats the election of the half-promoted pod `to`.
 pub async fn elect(
@@ -32,7 +32,7 @@ pub async fn elect(
     let clients = PrimaryService(shard.clone(), cx.clone());
     cx.memory.tasks.spawn(async move {
         let PrimaryService(shard, cx) = &clients;
-        let result = cx.topology.consensus.elect(&global, &shard.spec, &order, &clients).await;
+        let result = cx.components.consensus.elect(&global, &shard.spec, &order, &clients).await;
         // Reconnecting ends the statements that wait for the lost primary. After a failure, the next pass does it.
         if let (Ok(Some(_)), Some(lost)) = (&result, lost) {
             drop(global.reconnect_gateways(&lost, gateways(shard, cx)).await);

@@ -64,11 +64,11 @@ pub async fn advance(
         Some(Step::Restarting) => {
             let is_current = status.observed_generation == shard.metadata.generation && !state.is_stale;
             let serves = state.writable_primary().is_some() && !state.is_server_away;
-            let has_restarted = is_current && !state.has_work() && (serves || cx.topology.is_absent());
+            let has_restarted = is_current && !state.has_work() && (serves || cx.components.is_absent());
             if has_restarted { Step::Copying } else { Step::Restarting }
         }
         Some(Step::Done) => Step::Done,
-        Some(_) if cx.topology.is_absent() => Step::Done,
+        Some(_) if cx.components.is_absent() => Step::Done,
         Some(step) => enlist(shard, cx, step).await.unwrap_or(step),
     };
     Some(FirstStandbys { pool, step })

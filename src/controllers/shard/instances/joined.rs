@@ -6,11 +6,11 @@ use multigres_planner::shard::{Pod, ShardState};
 use serde::Deserialize;
 
 use crate::build::pooler_role::MARK;
+use crate::components::PoolerId;
 use crate::controllers::child::topology;
 use crate::controllers::shard::Context;
 use crate::controllers::shard::backups::pooler;
 use crate::events::EventReason;
-use crate::topology::PoolerId;
 
 const VOLUME: &str = include_str!("joined.sql");
 const CLEAR_NOTICE: &str = "copy (select where false) to '/data/rewound/notice'";
@@ -61,11 +61,11 @@ pub async fn inspect(shard: &MultiShard, cx: &Context, state: &ShardState) {
 
 async fn read(shard: &MultiShard, cx: &Context, pod: &str, id: &PoolerId) -> Option<Volume> {
     let global = topology::of_shard(shard, cx).await.ok()?;
-    let answer = cx.topology.sql.query(&global, id, format!("{VOLUME};\n{MARK}")).await;
+    let answer = cx.components.sql.query(&global, id, format!("{VOLUME};\n{MARK}")).await;
     let answer = answer.inspect_err(|error| tracing::debug!(%error, pod, "its volume is not known"));
     let volume: Volume = serde_json::from_str(&answer.ok()??).ok()?;
     if !volume.discarded.is_empty() {
-        cx.topology.sql.query(&global, id, CLEAR_NOTICE.to_owned()).await.ok()?;
+        cx.components.sql.query(&global, id, CLEAR_NOTICE.to_owned()).await.ok()?;
         let note = format!("A rewind of pod {pod} discarded its WAL {}", volume.discarded.trim_end());
         cx.events.once(shard, EventReason::WalDiscarded, note).await;
     }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use multigres_planner::Moment;
 
-use crate::memory::{Memories, PerObject};
 use crate::observe::{Change, Instance, Observed};
+use crate::per_object::{Memories, PerObject};
 
 /// The time at which this process saw each pod become ready, by uid. For a pod that was ready before, the time of
 /// its first observation.

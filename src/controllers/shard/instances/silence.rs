@@ -20,11 +20,11 @@ use serde_json::json;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::build::ports::POOLER_GRPC;
+use crate::components::is_unreachable;
 use crate::controllers::child::{pods, topology};
 use crate::controllers::shard::Context;
 use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
-use crate::topology::is_unreachable;
 
 /// Intervals of the probes of a primary and of a standby.
 const INTERVALS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(3)];
@@ -98,7 +98,7 @@ fn alarm(
     follower: impl Future<Output = ()> + Send + 'static,
 ) -> AbortOnDropHandle<()> {
     let (topology, waker, object) =
-        (cx.topology.clone(), cx.stores.shards.waker.clone(), ObjectRef::from_obj(shard));
+        (cx.components.clone(), cx.stores.shards.waker.clone(), ObjectRef::from_obj(shard));
     AbortOnDropHandle::new(tokio::spawn(async move {
         topology.consensus.until_unreachable(address, interval).await;
         waker.wake(object);

@@ -8,7 +8,7 @@ use super::Task;
 use crate::controllers::runtime::stores::Waker;
 use crate::controllers::shard::Context;
 use crate::controllers::shard::memory::Remembered;
-use crate::memory::PerObject;
+use crate::per_object::PerObject;
 
 /// Keeps a task in the memory of its shard until it is dropped, also after a panic.
 pub struct Running {
@@ -48,7 +48,7 @@ mod tests {
     use tokio_util::sync::CancellationToken;
 
     use super::*;
-    use crate::memory::Memories;
+    use crate::per_object::Memories;
 
     #[tokio::test]
     async fn a_panic_ends_a_task() {

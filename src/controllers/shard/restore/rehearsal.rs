@@ -99,7 +99,7 @@ async fn step(shard: &MultiShard, cx: &Context, of: &Rehearsal) -> Outcome {
 /// says what the rehearsal waits for.
 async fn archive(shard: &MultiShard, cx: &Context, label: &str) -> Result<(), String> {
     // Fake nodes have neither backups nor WAL.
-    if cx.topology.is_absent() {
+    if cx.components.is_absent() {
         return Ok(());
     }
     let backups = shard.status.as_ref().and_then(|status| status.backup.as_ref());

@@ -4,10 +4,10 @@
 use multigres_crds::v1alpha1::MultiShard;
 use multigres_planner::Reason;
 
+use crate::components::Roles;
 use crate::controllers::shard::backups::is_moving;
 use crate::observe::{FailedCheck, ObjectKey, Observed};
 use crate::status::Trouble;
-use crate::topology::Roles;
 
 /// The failed check of the first pod of a shard that has one.
 pub fn failed_check(shard: &MultiShard, pods: &[(ObjectKey, Observed)], roles: &Roles) -> Option<Trouble> {

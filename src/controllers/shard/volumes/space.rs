@@ -8,10 +8,10 @@ use multigres_crds::v1alpha1::{MultiShard, VolumeUse};
 use multigres_planner::shard::ShardState;
 use multigres_planner::{Moment, Reason};
 
+use crate::components::{Access, HiddenFault, Measurement, PoolerId};
 use crate::controllers::shard::Context;
 use crate::status::Trouble;
 use crate::status::space::Usage;
-use crate::topology::{Access, HiddenFault, Measurement, PoolerId};
 
 /// Longest time between two measurements. One is due earlier after as much WAL as a hundredth of the volume.
 const INTERVAL: Duration = Duration::from_mins(1);

@@ -1,6 +1,6 @@
 //! Valid and invalid texts for the parsers of fields.
 
-use multigres_operator::topology::proto::multigres::{Cell, Database, Id, MultiPooler};
+use multigres_operator::components::proto::multigres::{Cell, Database, Id, MultiPooler};
 use prost::Message;
 
 use super::Entry;

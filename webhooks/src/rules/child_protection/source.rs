@@ -50,8 +50,16 @@ impl FieldSource<'_> {
     pub fn of(&self, path: &[FieldStep<'_>]) -> Option<String> {
         match path {
             [Field("cluster" | "cell" | "database" | "tableGroup" | "shard" | "unit"), ..] => None,
-            [Field("paused" | "forceRolloutAt" | "drillAt" | "switchover"), ..]
-            | [Field("persistentVolumeClaimRetentionPolicy"), ..] => Some(join("spec", path)),
+            [
+                Field(
+                    "paused"
+                    | "forceRolloutAt"
+                    | "drillAt"
+                    | "switchover"
+                    | "persistentVolumeClaimRetentionPolicy",
+                ),
+                ..,
+            ] => Some(join("spec", path)),
             [Field("pods"), Field("internalTlsSecretRef"), ..]
             | [Field("acceptsPlainText" | "plainTopology")] => Some("spec.tls.internal".to_owned()),
             [Field("pods"), Field("replaceLostMembers" | "replacedBackupClaims")] => {

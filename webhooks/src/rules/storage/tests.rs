@@ -2,7 +2,7 @@ use multigres_crds::v1alpha1::TopoServer;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::engine::rule_set::RuleSet;
+use crate::engine::rule_set::{Checked, RuleSet};
 use crate::engine::testing::{Claims, create, decode_child, found};
 use crate::knowledge::lookup::Lookup;
 use crate::testing::{Edit, SHORT, cell_etcd, edit, edited, small, volume};
@@ -185,7 +185,7 @@ fn internal_tls_must_match_the_retained_volumes() {
             assert_eq!(found("C25", &differs, None, &volumes), ["Forbidden spec.tls.internal"]);
             assert!(found("C25", &differs, None, &etcd_volumes(&[])).is_empty());
         }
-        let found = RuleSet::of([&C25]).of_child::<TopoServer>(&decode_child(child), None, &volumes);
+        let found = TopoServer::findings(&RuleSet::of([&C25]), &decode_child(child), None, &volumes);
         let fields: Vec<&str> = found.errors.iter().map(|error| error.located.cause.field.as_str()).collect();
         assert_eq!(fields, ["spec.pods.internalTlsSecretRef"]);
     }

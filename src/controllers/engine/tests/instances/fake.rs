@@ -13,10 +13,10 @@ use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
-use crate::topology::{
-    Access, BackupOrder, Backups, Commit, Consensus, Coverage, DirectClients, ElectionOrder, Error, Finding,
-    Mode, PoolerId, Poolers, Role, Roles, Run, SYNCHRONIZE_SUBSCRIPTIONS, Sql, StoredBackup, SurveyOrder,
-    Topology,
+use crate::components::{
+    Access, BackupOrder, Backups, Commit, Components, Consensus, Coverage, DirectClients, ElectionOrder,
+    Error, Finding, Mode, PoolerId, Poolers, Role, Roles, Run, SYNCHRONIZE_SUBSCRIPTIONS, Sql, StoredBackup,
+    SurveyOrder,
 };
 
 #[derive(Clone)]
@@ -179,7 +179,7 @@ impl Backups for Instances {
     }
 }
 
-impl From<Instances> for Topology {
+impl From<Instances> for Components {
     fn from(fake: Instances) -> Self {
         let fake = Arc::new(fake);
         Self {

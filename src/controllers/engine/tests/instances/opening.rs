@@ -4,7 +4,7 @@ use multigres_planner::backup::survey::Survey;
 use multigres_planner::backup::wal::WalFile;
 
 use super::*;
-use crate::topology::StoredBackup;
+use crate::components::StoredBackup;
 
 /// A repository whose only backup is from this timeline. The primary has the second one.
 fn survey(timeline: u32) -> Survey {
