@@ -13,7 +13,7 @@ const TEMPLATES: [(ChildKind, i32, &str); 5] = [
     (ChildKind::MultiAdmin, 10, "66f62cf559a52608"),
     (ChildKind::MultiOrch, 10, "854cf48ad5043a74"),
     (ChildKind::MultiCell, 10, "f3006076fa9733fb"),
-    (ChildKind::MultiShard, 10, "b407ecf9a33cf24f"),
+    (ChildKind::MultiShard, 10, "d3f52e2ec4382e4b"),
 ];
 /// The same for the resolved specs.
 const RESOLVED: (i32, &str) = (10, "342f230f90939e19");
