@@ -1,4 +1,6 @@
 //! Pure questions about nodes: which of them could take a pod, and which volumes are lost with theirs.
+//!
+//! A volume is lost only if it belongs to one node, and that node stays deleted or out of service.
 
 pub mod room;
 pub mod spread;

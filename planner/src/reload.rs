@@ -1,6 +1,9 @@
 //! Decides how a changed configuration reaches the instances of a shard and its ConfigMap, from which servers start.
 //!
 //! A configuration is known by its digest: that of the values that need a restart, a slash, and that of everything.
+//!
+//! A reload reaches the primary and the ConfigMap only after a standby has taken it. The ConfigMap waits only for a trial that
+//! can take place, and never keeps an old value that needs a restart. So any series of edits converges.
 
 use crate::roles::Roles;
 

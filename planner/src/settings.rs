@@ -1,4 +1,7 @@
 //! Judges the values that `ALTER SYSTEM` has stored in an instance. Multigres and pgBackRest keep theirs in the same file.
+//!
+//! No such value may stop a start, or reach other data. No SQL can undo a value with which no server starts, so the parameters
+//! that PostgreSQL reads only at its start are reset.
 
 use multigres_crds::parameter::find;
 use multigres_crds::v1alpha1::{MultiShardSpec, StringMap};

@@ -1,4 +1,6 @@
 //! Builds the objects of a `MultiOrch`: multiorch in every cell.
+//!
+//! Orchestrators are StatefulSets, because one needs a stable name to resume the initialization of a shard.
 
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use kube::ResourceExt;

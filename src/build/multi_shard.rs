@@ -1,5 +1,8 @@
 //! Builds the objects of a `MultiShard`: a StatefulSet of PostgreSQL instances for each pool, and the objects that
 //! the pools share.
+//!
+//! A pool is a StatefulSet, and a shard is not, because pools differ in cell, image, resources and volumes. The strategy is
+//! `OnDelete`, or all pools of a shard would replace pods at the same time.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,13 @@
 //! The parts of a reconciliation that all kinds of children share, and the trait that each kind implements.
+//!
+//! A child is complete: its spec has everything that its controller needs. These are the exceptions:
+//!
+//! - Renewals and returns of a primary read the windows of the cluster.
+//! - A new password for a database is generated only if no shard of the database has a volume.
+//! - A shard reads the MultigresBackups of its database, the passwords of roles from the shard that leads it, and whether the
+//!   other shards have backups.
+//! - A shard takes the Services of another data version, and learns its fence from it.
+//! - A restore or an import reads the repository or the hosts of its source from that MultiShard.
 
 pub mod agent;
 pub mod certificate_in_use;

@@ -2,6 +2,9 @@
 //!
 //! The API server evaluates them itself, once for each cluster in the namespace of a request. So they hold while the
 //! operator is down, they need no permissions or marks, and no other namespace depends on the operator.
+//!
+//! A finalizer would block the deletion of namespaces while no operator runs, and would come too late for a namespace. The policies
+//! allow a request if the API server cannot read the clusters, or a missing CustomResourceDefinition would block all namespaces.
 
 use multigres_crds::GROUP;
 use multigres_crds::kind::{ChildKind, Kind};

@@ -1,4 +1,6 @@
 //! Tells which voters share a node, and keeps a move that has failed from being repeated.
+//!
+//! A pod is moved at most once for each free node, because the scheduler has the last word.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Plans the statements that make the roles of a database match its spec.
+//!
+//! PostgreSQL never gets a password, only its verifier. A role that leaves the spec is locked, never dropped. The isolation of
+//! further databases commits together with each new role, so it holds on standbys and in restored copies.
 
 mod objects;
 

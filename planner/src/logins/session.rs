@@ -1,4 +1,6 @@
 //! The settings under which all statements of the operator run.
+//!
+//! They have a pinned `search_path` and qualified names, because an owner can shadow any other name.
 
 use postgres_protocol::escape::escape_literal;
 

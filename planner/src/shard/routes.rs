@@ -1,4 +1,7 @@
 //! Chooses the pods to which the Services of a shard lead.
+//!
+//! The Service of a primary never leads to two pods, because it selects a pod's name. It moves only to a proven primary, and
+//! stays while the roles are unknown.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

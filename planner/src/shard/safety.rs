@@ -1,4 +1,22 @@
 //! Decides if an instance may be disrupted. Each purpose has its list of guards.
+//!
+//! A step that nobody has asked for needs two independent signs, and a way back. The random world produces each false alarm for a
+//! healthy shard, which must get no action (`a_healthy_database_is_left_alone`).
+//!
+//! | step | first sign | second sign | false alarms of the first |
+//! |---|---|---|---|
+//! | elect | The primary's pooler is unreachable, or its PostgreSQL is down. | No voter has heard from it, or the kubelet reports its end. | an operator that is cut off; a busy pooler |
+//! | end a hung primary | A test commit has waited for 30 s. | No instance has got further in the WAL. | a lock; a pooler without connections |
+//! | depose | The standbys have promised a later term, the volume is full, or a promotion is unfinished. | It serves no writes, and all voters answer. | a running election |
+//! | restart | It has not followed for a minute. | It is not ready or is stopped, and its log shows no progress. | a long recovery; a full volume; a lasting fatal error |
+//! | restart a deadlocked pooler | It has answered no call for 20 s. | A further call shows that it waits for its own lock. | a busy pooler |
+//! | rewind | It has not followed for a minute. | A primary serves writes, and all other voters follow. | replay from the archive |
+//! | replace its data | Rewinds have not helped. | The others have enough copies, and a backup can be restored. | a running rewind |
+//! | remove from the cohort | It has promised a later term for 30 s, or has left the spec. | The primary serves writes with enough copies. | a running election |
+//! | move | It shares its node with a voter. | Another node has room, and all instances are healthy. | a scheduler that chooses otherwise |
+//! | delete a lost local volume | Its Node is deleted or out of service. | That has lasted, or a person says so, and the others have enough copies. | a stopped machine |
+//!
+//! A deleted volume has no way back, so it also needs `replaceLostInstances` or a person.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Decides when the repository of a shard is surveyed, and which backups it needs or can spare.
+//!
+//! An expiry has no way back. So it needs a fresh survey that finds the newer backups, this cluster's mark on the prefix, and
+//! no restore that reads them.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};

@@ -1,4 +1,6 @@
 //! Determines the rule of a shard whose tables were dropped or replaced.
+//!
+//! Otherwise, only poolers change these tables. The operator records the primary that the standbys follow, and elects nobody.
 
 use super::{ObservedPooler, newest_rule};
 use crate::components::proto::multigres::{RuleNumber, ShardRule};
