@@ -6089,6 +6089,11 @@ spec:
                 description: While true, the cluster, its namespace and its volumes cannot be deleted, and no database, table group or pool can be removed from it.
                 nullable: true
                 type: boolean
+              drillAt:
+                description: Requests one restore test of each database at this time. `kubectl multigres drill` sets this.
+                format: date-time
+                nullable: true
+                type: string
               forceRolloutAt:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes
@@ -8282,6 +8287,10 @@ spec:
       type: string
     - jsonPath: .status.recoverableFrom
       name: Recoverable from
+      priority: 1
+      type: string
+    - jsonPath: .status.shards[0].backupId
+      name: Backup ID
       priority: 1
       type: string
     - jsonPath: .metadata.creationTimestamp
@@ -13918,6 +13927,11 @@ spec:
                     - secretRef
                     type: object
                 type: object
+              drillAt:
+                description: Requests one restore test at this time.
+                format: date-time
+                nullable: true
+                type: string
               durabilityPolicy:
                 description: Number of copies that a commit waits for. Multigres reads it when the shard is bootstrapped.
                 enum:

@@ -34,6 +34,10 @@ spec:
       name: Recoverable from
       priority: 1
       type: string
+    - jsonPath: .status.shards[0].backupId
+      name: Backup ID
+      priority: 1
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date

@@ -6088,6 +6088,11 @@ spec:
                 description: While true, the cluster, its namespace and its volumes cannot be deleted, and no database, table group or pool can be removed from it.
                 nullable: true
                 type: boolean
+              drillAt:
+                description: Requests one restore test of each database at this time. `kubectl multigres drill` sets this.
+                format: date-time
+                nullable: true
+                type: string
               forceRolloutAt:
                 description: |-
                   For one hour from this time, allows a rollout although no primary is known. It begins after five minutes

@@ -659,6 +659,11 @@ spec:
                     - secretRef
                     type: object
                 type: object
+              drillAt:
+                description: Requests one restore test at this time.
+                format: date-time
+                nullable: true
+                type: string
               durabilityPolicy:
                 description: Number of copies that a commit waits for. Multigres reads it when the shard is bootstrapped.
                 enum:
