@@ -4,6 +4,7 @@ use multigres_agent::reports::NEEDS_BYTES;
 use multigres_crds::labels::{self, Labels};
 use multigres_crds::names;
 use serde_json::{Value, json};
+use testbed::{Options, PodReadiness};
 
 use crate::installation::{Installation, Namespace, eventually};
 use crate::samples::{SMALL, converged};
@@ -105,9 +106,13 @@ async fn the_refused_pod_of_a_restore_is_reported() {
 }
 
 #[tokio::test]
-async fn a_restore_that_finds_no_node_gets_lower_requests() {
-    let namespace = Installation::shared().await.namespace("restore-too-large").await;
-    for cpu in ["900", "100m"] {
+async fn a_restore_gets_other_requests_only_until_a_node_runs_it() {
+    let options = Options { fake_nodes: 1, pod_readiness: PodReadiness::ByHand, ..Options::default() };
+    let installation = Installation::start(options).await.unwrap();
+    let namespace = installation.namespace("restore-too-large").await;
+    for (cpu, expected, is_scheduled) in
+        [("900", "900", false), ("100m", "100m", true), ("200m", "100m", true)]
+    {
         let bucket = json!({"s3": {"bucket": "former", "region": "eu-west-1"}});
         let database = json!({
             "storage": "1Gi", "resources": {"requests": {"cpu": cpu}},
@@ -118,10 +123,21 @@ async fn a_restore_that_finds_no_node_gets_lower_requests() {
             "spec": {"databases": {"templates": [{"name": "app", "spec": database}]}},
         });
         namespace.apply(&cluster.to_string()).await.unwrap();
-        let asks = |job: &Value| {
-            job["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["cpu"] == cpu
+        let has_seen = |shard: &Value| {
+            shard["spec"]["pools"][0]["postgres"]["resources"]["requests"]["cpu"] == cpu
+                && shard["status"]["observedGeneration"] == shard["metadata"]["generation"]
         };
-        namespace.until("job", "c-app-default-0-inf-restore", cpu, asks).await;
+        namespace.until("multishard", "c-app-default-0-inf", cpu, has_seen).await;
+        let asks = |of: &Value| of["spec"]["containers"][0]["resources"]["requests"]["cpu"] == expected;
+        namespace
+            .until("job", "c-app-default-0-inf-restore", expected, |job| asks(&job["spec"]["template"]))
+            .await;
+        let has_pod = || async {
+            let pods = namespace.must(&["get", "pods", "-l", "job-name", "-o", "json"]).await;
+            let pod = serde_json::from_str::<Value>(&pods).unwrap()["items"].get(0)?.clone();
+            (asks(&pod) && pod["spec"]["nodeName"].is_string() == is_scheduled).then_some(())
+        };
+        eventually("the Job has its pod", has_pod).await.unwrap();
     }
 }
 

@@ -50,7 +50,7 @@ pub async fn apply(
     let restore = recovery::plan(shard, cx, seen.sizes.clone(), &mut jobs, &mut holds).await;
     let drill = drill::plan(shard, cx, &mut jobs).await;
     rehearsal::keep(shard, cx, &mut jobs);
-    jobs.kept.retain(|key| !restore::is_outdated_job(shard, cx, key));
+    restore::replace_outdated_jobs(shard, cx, &mut jobs).await;
     if shard.spec.is_published() {
         versions::take_over(shard, cx, pass.built, &mut holds).await;
         shard_map::pass_on(shard, cx, &mut holds).await;

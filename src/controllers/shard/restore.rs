@@ -27,6 +27,7 @@ use crate::build::Manifest;
 use crate::build::job::{NEEDS, REQUEST};
 use crate::build::repository::Repository;
 use crate::build::restore;
+use crate::controllers::child::pods::{self, JOB_NAME};
 use crate::controllers::child::volumes::with_newest_claim;
 use crate::controllers::child::wanted::{Wanted, missing};
 use crate::events::EventReason;
@@ -110,19 +111,21 @@ impl Attempt {
     }
 }
 
-/// True for a Job that no node has run, and whose resources, placement or ServiceAccount have changed in the spec. A Job
-/// cannot be edited, so it is deleted and created again. Its volume stays.
-pub fn is_outdated_job(shard: &MultiShard, cx: &Context, key: &ObjectKey) -> bool {
-    let Some(job) = cx.objects.get(key) else { return false };
-    let has_node = |(_, pod): &(ObjectKey, Observed)| {
-        pod.instance.as_ref().is_some_and(|it| it.placement.node.is_some())
+/// Gives up each Job that no node has run, and whose resources, placement or ServiceAccount have changed in the spec. A Job
+/// cannot be edited, so it is deleted and created again.
+pub async fn replace_outdated_jobs(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) {
+    let is_outdated = |job: Observed| {
+        let needs = job.labels.get(NEEDS).map(ToString::to_string);
+        job.job.is_some_and(|run| run.ended.is_none())
+            && needs.is_some_and(|needs| !restore::current_needs(shard).contains(&needs))
     };
-    job.job.as_ref().is_some_and(|run| run.ended.is_none())
-        && job
-            .labels
-            .get(NEEDS)
-            .is_some_and(|needs| !restore::current_needs(shard).contains(&needs.to_string()))
-        && !cx.objects.controlled_by(&job.uid).iter().any(has_node)
+    for key in wanted.kept.clone().iter().filter(|key| cx.objects.get(key).is_some_and(is_outdated)) {
+        // The cache has only the pods of instances.
+        let pods = pods::list(cx, &key.namespace, [(JOB_NAME.to_owned(), key.name.to_string())].into()).await;
+        if pods.is_some_and(|pods| pods.iter().all(|pod| pods::node_of(pod).is_none())) {
+            wanted.kept.retain(|other| other != key);
+        }
+    }
 }
 
 /// A shard with the sizes of its volumes, which its status may lack yet.
