@@ -62,6 +62,11 @@ async fn the_records_of_a_deleted_cluster_go_with_it() {
     let namespace = converged_alone(&installation, "leftovers").await;
     let backups: Api<MultigresBackup> = Api::namespaced(namespace.client(), &namespace.name);
     make_complete(&backups, "old").await;
+    make_complete(&backups, "unsound").await;
+    let part =
+        json!({"tableGroup": "default", "shard": "0-inf", "jobId": "1", "error": "a checksum differs"});
+    let status = Patch::Merge(json!({"status": {"shards": [part]}}));
+    backups.patch_status("unsound", &PatchParams::default(), &status).await.unwrap();
     let leader = Leader::start(&installation, &namespace, installation.operator_kubeconfig()).await;
     let request = json!({
         "apiVersion": "multigres.com/v1alpha1", "kind": "MultigresBackup", "metadata": { "name": "by-hand" },
@@ -74,8 +79,10 @@ async fn the_records_of_a_deleted_cluster_go_with_it() {
     assert!(backups.get_opt("old").await.unwrap().is_some());
 
     namespace.must(&["delete", "multigrescluster", "small"]).await;
-    let are_gone =
-        || async { backups.list(&ListParams::default()).await.unwrap().items.is_empty().then_some(()) };
+    let are_gone = || async {
+        let left = backups.list(&ListParams::default()).await.unwrap();
+        left.iter().map(ResourceExt::name_any).eq(["unsound"]).then_some(())
+    };
     eventually("the records are deleted", are_gone).await.unwrap();
     leader.end().await;
 }

@@ -33,11 +33,15 @@ pub async fn remove(record: &MultigresBackup, cx: &Context) -> Option<Duration> 
     (is_leftover(record, cx) && !delete(record, cx).await).then_some(RETRY)
 }
 
-/// True if neither a cluster nor a shard has had the database since the backup. A later one with the same name has other data.
+/// True if neither a cluster nor a shard has had the database since the backup.
 fn is_leftover(record: &MultigresBackup, cx: &Context) -> bool {
     let (spec, Some(status)) = (&record.spec, &record.status) else { return false };
     // A person must be able to read why a request has reached no shard.
     if spec.schedule.is_none() && status.shards.is_empty() {
+        return false;
+    }
+    // A later cluster may go on with the repository. Only this record tells its retention that a backup there is unsound.
+    if status.shards.iter().any(|part| part.error.is_some() && !part.job_id.is_empty()) {
         return false;
     }
     // A record may be older than its shard. Its creation has the clock of the API server, unlike its end.
