@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use k8s_openapi::jiff::Timestamp;
 use multigres_crds::schedule::Schedule;
+use multigres_crds::v1alpha1::DrillStatus;
 
 use super::JobRun;
 
@@ -27,7 +28,7 @@ pub enum DrillStep {
     Remove,
 }
 
-/// Decides the next step. `requested` is the time for which a person has asked, `last` the end of the last drill, and
+/// Decides the next step. `requested` is the time of a request that no drill has [answered](answers), `last` the end of the last drill, and
 /// `made` the creation time of the shard.
 pub fn step(
     schedule: Option<&Schedule>,
@@ -43,7 +44,7 @@ pub fn step(
     let run_after = |time: Timestamp| schedule?.next(time);
     let next = run_after(now);
     let trusted = last.filter(|last| next.is_none_or(|next| *last < next));
-    let requested = requested.filter(|requested| *requested > trusted.unwrap_or(made));
+    let requested = requested.filter(|requested| *requested > made);
     let is_due =
         [run_after(trusted.unwrap_or_else(first)), requested].into_iter().flatten().any(|it| it <= now);
     match job {
@@ -60,6 +61,11 @@ pub fn step(
     }
 }
 
+/// True if a drill has begun since a request. An earlier one may have tested an older backup.
+pub fn answers(drill: &DrillStatus, requested: Timestamp) -> bool {
+    drill.time.0.as_second() - i64::from(drill.seconds) >= requested.as_second()
+}
+
 /// The start of a running drill, if two later ones have become due since then.
 pub fn is_stuck(schedule: &Schedule, run: JobRun, now: Timestamp) -> Option<Timestamp> {
     let began = run.began.filter(|_| run.ended.is_none())?;
@@ -68,6 +74,9 @@ pub fn is_stuck(schedule: &Schedule, run: JobRun, now: Timestamp) -> Option<Time
 
 #[cfg(test)]
 mod tests {
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+    use multigres_crds::v1alpha1::DrillResult;
+
     use super::*;
 
     fn time(text: &str) -> Timestamp {
@@ -116,12 +125,21 @@ mod tests {
             ("29T06:00", Some("29T05:02"), Some(failed), DrillStep::Remove),
             ("29T05:00", Some("29T05:02"), Some(failed), DrillStep::Rest),
             ("29T05:00", Some("29T05:02"), None, DrillStep::Rest),
+            // The last drill was running at the time of the request.
+            ("29T05:01", Some("29T05:02"), None, DrillStep::Begin),
             ("29T06:01", None, None, DrillStep::Rest),
             // The request is older than the shard.
             ("27T06:00", None, None, DrillStep::Rest),
         ] {
-            let step =
-                step(None, Some(time(requested)), last.map(time), time("28T12:00"), job, time("29T06:00"));
+            let drill = |end| DrillStatus {
+                time: Time(time(end)),
+                result: DrillResult::Failed,
+                seconds: 120,
+                message: None,
+            };
+            let open =
+                Some(time(requested)).filter(|at| !last.map(drill).is_some_and(|it| answers(&it, *at)));
+            let step = step(None, open, last.map(time), time("28T12:00"), job, time("29T06:00"));
             assert_eq!(step, expected, "{requested} {last:?} {job:?}");
         }
     }

@@ -4,8 +4,12 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultigresCluster, Truth, condition};
+use k8s_openapi::jiff::SignedDuration;
+use multigres_crds::v1alpha1::{
+    DataVersion, DrillResult, DrillStatus, MultigresCluster, Standing, Truth, condition,
+};
 use multigres_planner::Reason;
+use multigres_planner::upkeep::drill::answers;
 use serde_json::json;
 
 use super::change::patch;
@@ -36,17 +40,32 @@ pub async fn run(session: &Session, Args { name, no_wait }: &Args) -> Exit {
         "{name} is paused; first run: kubectl multigres resume {name}{options}"
     );
     ensure!(!cluster.spec.is_hibernated(), "{name} is hibernated; first remove spec.hibernated");
-    let at = Time(time_of_day());
-    ensure!(!drills(&cluster, &at).is_empty(), "{name} has no database with data yet");
-    patch::<MultigresCluster>(session, name, &json!({ "drillAt": at })).await?;
+    let all = cluster.status.iter().flat_map(|status| &status.databases);
+    let databases: Vec<_> =
+        all.filter(|(_, it)| it.initialized == Truth::True && it.backup.is_some()).collect();
+    ensure!(!databases.is_empty(), "{name} has no database with backups yet");
+    let is_built = |version: &DataVersion| version.standing == Some(Standing::Next);
+    ensure!(
+        !databases.iter().any(|(_, it)| it.data_versions.iter().any(is_built)),
+        "the data of {name} is being replaced; wait until it is Ready"
+    );
+    // The clock of this machine may be behind.
+    let ends = databases.iter().filter_map(|(database, _)| last_drill(&cluster, database));
+    let at = ends.map(|drill| drill.time.0 + SignedDuration::from_secs(1)).fold(time_of_day(), Ord::max);
+    patch::<MultigresCluster>(session, name, &json!({ "drillAt": Time(at) })).await?;
     print_line(&format!("{name}: the operator tests the newest backups"))?;
     if *no_wait {
         return Ok(ExitCode::SUCCESS);
     }
     let mut told = None;
     let end = |cluster: &MultigresCluster| {
-        let ended: Option<Vec<_>> =
-            drills(cluster, &at).into_iter().map(|(name, drill)| Some((name, drill?))).collect();
+        let result = |(database, _): &(&String, _)| {
+            Some((
+                (*database).clone(),
+                last_drill(cluster, database).filter(|drill| answers(drill, at))?.clone(),
+            ))
+        };
+        let ended: Option<Vec<_>> = databases.iter().map(result).collect();
         // A test that cannot start stays due, for example until a quota has room.
         let backed_up = condition(&cluster.status.as_ref()?.conditions, BACKED_UP);
         let problem = backed_up.filter(|it| ended.is_none() && it.reason == Reason::DrillFailed.as_str());
@@ -74,14 +93,6 @@ pub async fn run(session: &Session, Args { name, no_wait }: &Args) -> Exit {
     Ok(if have_passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// The databases with data, each with its restore test if that has ended since a time.
-fn drills(cluster: &MultigresCluster, since: &Time) -> Vec<(String, Option<DrillStatus>)> {
-    let databases = cluster.status.iter().flat_map(|status| &status.databases);
-    let with_data = databases.filter(|(_, database)| database.initialized == Truth::True);
-    with_data
-        .map(|(name, database)| {
-            let last = database.backup.as_ref().and_then(|backup| backup.last_drill.clone());
-            (name.clone(), last.filter(|drill| drill.time >= *since))
-        })
-        .collect()
+fn last_drill<'c>(cluster: &'c MultigresCluster, database: &str) -> Option<&'c DrillStatus> {
+    cluster.status.as_ref()?.databases.get(database)?.backup.as_ref()?.last_drill.as_ref()
 }

@@ -11,15 +11,15 @@ use multigres_crds::schedule::Schedule;
 use multigres_crds::v1alpha1::{DrillResult, DrillStatus, MultiShard, condition};
 use multigres_planner::Reason;
 use multigres_planner::upkeep::JobRun;
-use multigres_planner::upkeep::drill::{DrillStep, is_stuck, step};
+use multigres_planner::upkeep::drill::{DrillStep, answers, is_stuck, step};
 
 use super::job_message;
 use crate::build::{Manifest, restore};
-use crate::controllers::child::upgrade;
 use crate::controllers::child::wanted::{Wanted, missing};
+use crate::controllers::child::{pods, upgrade};
 use crate::controllers::shard::Context;
 use crate::events::EventReason;
-use crate::observe::ObjectKey;
+use crate::observe::{ObjectKey, Observed};
 use crate::status::Trouble;
 use crate::status::backups::BACKED_UP;
 
@@ -34,7 +34,9 @@ pub async fn plan(shard: &MultiShard, cx: &Context, wanted: &mut Wanted) -> Vec<
     let volume = ObjectKey::new("PersistentVolumeClaim", namespace, &key.name);
     let job = cx.objects.get(&key);
     let run = job.as_ref().map(|job| job.job.as_deref().copied().unwrap_or_default());
-    let last = self::last(shard, cx).map(|drill| drill.time.0);
+    let last = self::last(shard, cx);
+    let requested = requested.filter(|at| !last.as_ref().is_some_and(|drill| answers(drill, *at)));
+    let last = last.map(|drill| drill.time.0);
     // If the first drill could not start, it stays due, also after a restart of the operator.
     let last = last.or_else(|| (refusal(shard, cx).is_some() || has_failed(shard)).then_some(made.0));
     let step = step(schedule.as_ref(), requested, last, made.0, run, cx.clock.now().0);
@@ -80,7 +82,12 @@ fn has_failed(shard: &MultiShard) -> bool {
 /// Remembers the problem if the API server refuses the objects of a drill, and publishes an Event the first time.
 /// `troubles` are the problems of the last attempt to create them, if any were due. Temporary problems are ignored.
 pub async fn note_attempt(shard: &MultiShard, cx: &Context, troubles: &[Trouble]) {
-    let refusal = troubles.iter().find(|trouble| trouble.lasting).map(|trouble| trouble.message.clone());
+    let obstacle = obstacle_of_request(shard, cx).await;
+    let refusal = troubles
+        .iter()
+        .find(|trouble| trouble.lasting)
+        .or(obstacle.as_ref())
+        .map(|trouble| trouble.message.clone());
     if refusal.is_none() && !troubles.is_empty() {
         return;
     }
@@ -91,6 +98,14 @@ pub async fn note_attempt(shard: &MultiShard, cx: &Context, troubles: &[Trouble]
         let note = format!("A restore test is due but cannot start: {why}");
         cx.events.warning(shard, EventReason::DrillFailed, note).await;
     }
+}
+
+/// The reason why the pod of a drill without a schedule does not start. With a schedule, it counts as [`stuck`] in time.
+async fn obstacle_of_request(shard: &MultiShard, cx: &Context) -> Option<Trouble> {
+    let key = ObjectKey::new("Job", shard.namespace_str(), &shard.spec.names().drill());
+    let is_open = |job: &Observed| job.job.as_ref().is_some_and(|run| run.ended.is_none());
+    let job = cx.objects.get(&key).filter(|job| shard.spec.backup.drill.is_none() && is_open(job))?;
+    pods::obstacle_of_job(cx, key, job).await
 }
 
 /// The start of a drill that does not end. Its pod may be waiting for a node or a volume.
