@@ -24,7 +24,7 @@ use multigres_crds::quantity::Quantity;
 use multigres_crds::resolve::{self, Children};
 use multigres_crds::v1alpha1::{DatabaseTemplate, MultigresCluster, Retention, RetentionPolicy, Truth};
 use multigres_webhooks::knowledge::impact::{self, Impact, Plan, Severity};
-use multigres_webhooks::knowledge::lookup::{Lookup, Offline};
+use multigres_webhooks::knowledge::lookup::Lookup;
 use multigres_webhooks::rules::child_protection::edits::{FieldStep, changed_fields};
 use multigres_webhooks::rules::text::count;
 
@@ -167,19 +167,6 @@ fn typed(Line { kind, text, .. }: Line) -> impact::Consequence {
 }
 
 impl Impact for ImpactCalculator {
-    fn consequences(
-        &self,
-        old: &MultigresCluster,
-        new: &MultigresCluster,
-        lookup: &dyn Lookup,
-    ) -> Vec<String> {
-        self.assess(old, new, lookup).lines
-    }
-
-    fn plan(&self, old: &MultigresCluster, new: &MultigresCluster) -> Vec<impact::Consequence> {
-        self.assess(old, new, &Offline).added
-    }
-
     fn assess(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Plan {
         running::plan(self, old, new, lookup)
     }

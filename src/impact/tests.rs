@@ -7,6 +7,7 @@ mod single;
 use generators::admissible;
 use multigres_webhooks::knowledge::impact::READABLE;
 use multigres_webhooks::knowledge::lookup::Known;
+use multigres_webhooks::knowledge::lookup::Offline;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -26,7 +27,7 @@ fn between(old: Value, new: Value) -> Vec<String> {
 
 fn knowing(lookup: &dyn Lookup, old: Value, new: Value) -> Vec<String> {
     let calculator = ImpactCalculator { environment: Environment::default() };
-    calculator.consequences(&cluster(old), &cluster(new), lookup)
+    calculator.assess(&cluster(old), &cluster(new), lookup).lines
 }
 
 fn of(sample: &str, edit: fn(&mut Value)) -> Vec<String> {
@@ -486,7 +487,7 @@ proptest! {
     #[test]
     fn the_announced_restarts_are_those_of_changed_templates((old, new) in any_change()) {
         let calculator = ImpactCalculator { environment: Environment::default() };
-        let lines = calculator.plan(&old, &new);
+        let lines = calculator.assess(&old, &new, &Offline).added;
         let announced: i32 = lines.iter().filter_map(|line| announced_pods(&line.text)).sum();
         prop_assert_eq!(announced, replaced_pods(&old, &new), "{:#?}", lines);
     }

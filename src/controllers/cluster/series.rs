@@ -108,10 +108,6 @@ fn manifest(on: &BTreeSet<Switch>) -> MultigresCluster {
 struct Computed(Plan);
 
 impl Impact for Computed {
-    fn consequences(&self, _: &MultigresCluster, _: &MultigresCluster, _: &dyn Lookup) -> Vec<String> {
-        self.0.lines.clone()
-    }
-
     fn assess(&self, _: &MultigresCluster, _: &MultigresCluster, _: &dyn Lookup) -> Plan {
         self.0.clone()
     }

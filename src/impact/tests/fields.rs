@@ -75,7 +75,7 @@ fn no_plan_is_worse_than_its_field() {
         let mut new = sample.clone();
         *new.pointer_mut(&pointer).unwrap() = other;
         let Ok(new) = serde_json::from_value::<MultigresCluster>(new) else { continue };
-        let plan = calculator.plan(&old, &new);
+        let plan = calculator.assess(&old, &new, &Offline).added;
         assert!(plan.iter().all(|one| one.severity <= table[entry]), "{path}: {plan:#?}");
     }
     assert!(tried.len() > table.len() / 3, "{tried:?}");

@@ -2,7 +2,7 @@
 
 use multigres_crds::v1alpha1::{MultigresCluster, MultigresClusterStatus};
 
-use super::lookup::{Lookup, Offline};
+use super::lookup::Lookup;
 
 /// The harm that a consequence does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,26 +66,6 @@ pub fn readable(consequences: impl IntoIterator<Item = Consequence>) -> Vec<Stri
 /// Compares the objects that the controllers would build for the old and the new cluster, so that the announced
 /// consequences are exactly what happens. The operator implements this, because it has the builders.
 pub trait Impact: Send + Sync + 'static {
-    /// One line for each consequence, the most disruptive first. Empty if neither pods nor clients are affected. If
-    /// the cluster is unpaused, its existing children are compared, because changes to its spec had no effect so far.
-    fn consequences(
-        &self,
-        old: &MultigresCluster,
-        new: &MultigresCluster,
-        lookup: &dyn Lookup,
-    ) -> Vec<String>;
-
-    /// All consequences, the most disruptive first. They follow from the two specs alone, so that they are the same
-    /// outside of a cluster.
-    fn plan(&self, old: &MultigresCluster, new: &MultigresCluster) -> Vec<Consequence> {
-        let lines = self.consequences(old, new, &Offline).into_iter();
-        lines.map(|text| Consequence { severity: Severity::Disruptive, text }).collect()
-    }
-
     /// Everything that admission needs to know about an update, also from the children that run.
-    fn assess(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Plan {
-        let added = self.plan(old, new);
-        let needs_window = added.iter().any(|one| one.severity >= Severity::Disruptive);
-        Plan { lines: self.consequences(old, new, lookup), added, needs_window, ..Plan::default() }
-    }
+    fn assess(&self, old: &MultigresCluster, new: &MultigresCluster, lookup: &dyn Lookup) -> Plan;
 }

@@ -4,7 +4,7 @@ use multigres_crds::v1alpha1::{MultiCell, MultigresCluster};
 use multigres_webhooks::document::decode;
 use multigres_webhooks::document::schema::Strictness;
 use multigres_webhooks::judge::{self, Context};
-use multigres_webhooks::knowledge::impact::Impact;
+use multigres_webhooks::knowledge::impact::{Impact, Plan};
 use multigres_webhooks::knowledge::lookup::Lookup;
 use multigres_webhooks::report::Report;
 use multigres_webhooks::rules::{RULES, WARNINGS};
@@ -153,8 +153,8 @@ fn objects_rejected_by_the_api_server_do_not_reach_validation() {
 fn consequences_are_the_first_warnings() {
     struct Restart;
     impl Impact for Restart {
-        fn consequences(&self, _: &MultigresCluster, _: &MultigresCluster, _: &dyn Lookup) -> Vec<String> {
-            vec!["users_db: 6 pods restart".to_owned()]
+        fn assess(&self, _: &MultigresCluster, _: &MultigresCluster, _: &dyn Lookup) -> Plan {
+            Plan { lines: vec!["users_db: 6 pods restart".to_owned()], ..Plan::default() }
         }
     }
     let cx = Context { impact: Some(&Restart), ..Context::OFFLINE };

@@ -115,7 +115,7 @@ fn consequences(live: Option<&Value>, stored: &Value, warnings: &mut Vec<String>
     let Some(new) = read(stored) else { return Vec::new() };
     let Some(live) = live else { return creation(&new) };
     let calculator = ImpactCalculator { environment: Environment::default() };
-    let mut consequences = read(live).map_or_default(|old| calculator.consequences(&old, &new, &Offline));
+    let mut consequences = read(live).map_or_default(|old| calculator.assess(&old, &new, &Offline).lines);
     let mut announced = Vec::new();
     consequences.retain(|text| {
         let lines = report::wrap(text);
