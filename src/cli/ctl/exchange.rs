@@ -57,6 +57,7 @@ pub async fn run(
         "write this into the spec of database {database} in your manifest, or the next apply takes it back:"
     ))?;
     yaml::write(&[changed(&old, &new)], &mut io::stdout().lock())?;
+    print_line("\nconsequences:")?;
     change::print_consequences(&consequences)?;
     let follow = format!(
         "it has begun; to follow it, run: kubectl multigres status {name} --watch{}",

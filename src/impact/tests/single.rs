@@ -54,7 +54,7 @@ fn changes_are_announced_in_the_words_of_the_spec() {
     ] {
         let mut new = old.clone();
         new.pointer_mut(pointer).unwrap()[field] = value;
-        let plan = calculator.plan(&cluster(old.clone()), &cluster(new));
+        let plan = calculator.assess(&cluster(old.clone()), &cluster(new), &Offline).added;
         assert!(plan.iter().any(|one| one.text.contains(expected)), "{plan:?}");
     }
 }
