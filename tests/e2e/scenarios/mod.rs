@@ -71,6 +71,7 @@ mod speed;
 mod stranded;
 mod tags;
 mod takeover;
+mod tutorial;
 pub mod upgrade;
 mod versions;
 mod volumes;
@@ -469,6 +470,8 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario!(versions::gateways_follow_a_restore_and_a_hibernation, "A restore behind gateways")
         .on(versions::one_node),
     soak!(versions::the_pause_of_an_upgrade_is_measured, "The pause of an upgrade").on(versions::one_node),
+    scenario!(tutorial::the_tutorial_leads_to_a_cluster_that_can_be_rebuilt, "The tutorial")
+        .on(versions::one_node),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
     scenario!(nodes::a_dead_node_is_named, "The status names a dead node").on(nodes::workers),
     scenario!(nodes::a_primary_without_its_network_closes, "The primary's node is cut off, and freezes")

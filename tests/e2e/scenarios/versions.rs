@@ -24,7 +24,7 @@ use crate::cluster::{Cluster, INTERVAL, Manifest, Seen, patiently};
 pub const STAGING: &str = "staging";
 /// A copy with its backups takes this long on busy cores.
 const COPY: Duration = Duration::from_mins(20);
-const BUCKET: &str = "{bucket: backups, region: us-east-1, endpoint: 'https://s3.multigres.svc:7070', \
+pub const BUCKET: &str = "{bucket: backups, region: us-east-1, endpoint: 'https://s3.multigres.svc:7070', \
     credentialsSecretRef: {name: s3-keys}, caSecretRef: {name: s3-ca}, encryptionKeySecretRef: {name: encryption, key: key}}";
 const FIRST: &str = "        # edits\n";
 const UPGRADED: &str = "        images: {postgres: 'postgres:18'}\n";
@@ -51,7 +51,7 @@ fn manifest(namespace: &'static str, cluster: &'static str, instances: u8, more:
 }
 
 /// Without the client of the tests.
-async fn quiet(bench: &Bench, manifest: Manifest) -> anyhow::Result<Cluster> {
+pub async fn quiet(bench: &Bench, manifest: Manifest) -> anyhow::Result<Cluster> {
     let cluster = Cluster::serving(&bench.node, &bench.report, manifest).await?;
     cluster.journal.retire();
     cluster.ready().await?;

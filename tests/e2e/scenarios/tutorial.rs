@@ -1,0 +1,119 @@
+//! The tutorial and the search for a slow query, with the manifests and the commands of their pages.
+
+use std::fs;
+use std::path::Path;
+use std::process::Stdio;
+
+use anyhow::{Context, ensure};
+use testbed::Plugin;
+use tokio::process::Command;
+
+use super::disasters::{KEY, NAMESPACE, lose_namespace, prepare, with_bucket};
+use super::versions::{BUCKET, quiet};
+use crate::bench::Bench;
+use crate::cluster::{Cluster, Manifest, patiently};
+
+const DATABASE: &str = "        instances: 3\n";
+const SLOW: &str = "select pg_sleep(1)";
+
+/// The first block of a page that has some text.
+fn block(page: &str, text: &str) -> anyhow::Result<String> {
+    let content = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page))?;
+    let found = content.split("```").skip(1).step_by(2).find(|block| block.contains(text));
+    let (_, lines) =
+        found.and_then(|it| it.split_once('\n')).with_context(|| format!("{page} lacks {text}"))?;
+    Ok(lines.to_owned())
+}
+
+/// A manifest of the manual that fits the node and its bucket, with more lines in its database.
+fn manifest(text: &str, more: &str) -> Manifest {
+    let lines =
+        text.split_inclusive('\n').filter(|line| !line.contains("growUpTo") && !line.contains("resources"));
+    let text = String::from_iter(lines)
+        .replace("metadata:\n", &format!("metadata:\n  namespace: {NAMESPACE}\n"))
+        .replace("100Gi", "10Gi")
+        .replace(
+            "{bucket: demo-backups, region: eu-central-1, credentialsSecretRef: {name: demo-backups}}",
+            BUCKET,
+        )
+        .replace(
+            DATABASE,
+            &format!("{DATABASE}        resources: {{requests: {{cpu: 20m, memory: 256Mi}}}}\n{more}"),
+        );
+    Manifest {
+        file: "demo.yaml",
+        namespace: NAMESPACE,
+        cluster: "demo",
+        database: "app",
+        text,
+        password: None,
+    }
+}
+
+/// Runs commands as a user whose context has the cluster's namespace.
+async fn shell(cluster: &Cluster, plugin: &Plugin, script: &str) -> anyhow::Result<String> {
+    let context =
+        "cp $KUBECONFIG config; export KUBECONFIG=$PWD/config; kubectl config set-context --current";
+    let mut shell = Command::new("sh");
+    shell.args(["-ec", &format!("{context} --namespace={NAMESPACE} >/dev/null\n{script}")]);
+    shell.envs(plugin.command(["status"])?.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let output = shell.current_dir(plugin.directory()).stdin(Stdio::null()).output().await?;
+    let [printed, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    cluster.report.command(script.trim(), &format!("{printed}{errors}"));
+    ensure!(output.status.success(), "{script}: {errors}");
+    Ok(printed.into_owned())
+}
+
+async fn apply(cluster: &mut Cluster, plugin: &Plugin, manifest: Manifest) -> anyhow::Result<()> {
+    cluster.manifest = manifest;
+    cluster.apply_again().await?;
+    cluster.ready().await?;
+    let healthy = "until kubectl multigres status demo | grep 'no problems'; do sleep 2; done";
+    shell(cluster, plugin, &format!("timeout 300 sh -c \"{healthy}\"")).await.map(drop)
+}
+
+pub async fn the_tutorial_leads_to_a_cluster_that_can_be_rebuilt(bench: &mut Bench) -> anyhow::Result<()> {
+    with_bucket(bench).await?;
+    prepare(&bench.node, NAMESPACE, KEY).await?;
+    let program = Path::new(env!("CARGO_BIN_EXE_multigres-operator"));
+    let plugin = Plugin::new("multigres", program, bench.node.kubeconfig())?;
+    let (step, search) = (|text| block("docs/tutorial.md", text), |text| block("docs/monitoring.md", text));
+    let mut cluster = quiet(bench, manifest(&block("README.md", "MultigresCluster")?, "")).await?;
+
+    let logged = search("log_min_duration_statement")?;
+    let mut more = format!("        {logged}        extensions: [{{name: pg_stat_statements}}]\n");
+    let first = step("MultigresCluster")?;
+    apply(&mut cluster, &plugin, manifest(&first, &more)).await?;
+    shell(&cluster, &plugin, &format!("kubectl multigres psql demo -- -c '{SLOW}'")).await?;
+    let in_log = search("grep duration")?;
+    let log = patiently(|| shell(&cluster, &plugin, &in_log)).await?;
+    ensure!(log.contains(SLOW), "{log}");
+    let top = shell(&cluster, &plugin, &search("pg_stat_statements")?).await?;
+    ensure!(
+        top.contains("pg_sleep") && !top.contains("heartbeat") && !top.contains("pg_is_in_recovery"),
+        "{top}"
+    );
+
+    let bucket = step("s3:")?.replace('\n', "\n  ");
+    apply(&mut cluster, &plugin, manifest(&format!("{first}  {}\n", bucket.trim_end()), &more)).await?;
+    let drill = shell(&cluster, &plugin, &step("multigres drill")?).await?;
+    ensure!(drill.contains("restored and verified"), "{drill}");
+    let last = step("ifExists")?;
+    apply(&mut cluster, &plugin, manifest(&last, &more)).await?;
+
+    let printed = shell(&cluster, &plugin, &step("multigres restore")?).await?;
+    ensure!(printed.contains("(1 row)"), "{printed}");
+    let added = printed.lines().skip_while(|line| !line.starts_with("dataVersion: "));
+    more.extend(added.take_while(|line| !line.is_empty()).flat_map(|line| ["        ", line, "\n"]));
+    apply(&mut cluster, &plugin, manifest(&last, &more)).await?;
+
+    cluster.change(&[("deletionProtection: true", "deletionProtection: false")]).await?;
+    drop(cluster);
+    patiently(|| lose_namespace(&bench.node)).await?;
+    prepare(&bench.node, NAMESPACE, KEY).await?;
+    let cluster = quiet(bench, manifest(&last, &more)).await?;
+    let rows =
+        shell(&cluster, &plugin, "kubectl multigres psql demo -- -Atc 'select count(*) from kept'").await?;
+    ensure!(rows.trim() == "1", "{rows}");
+    Ok(())
+}
