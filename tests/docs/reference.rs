@@ -17,11 +17,10 @@ const INTRODUCTION: &str = "\
 
 All kinds have the `apiVersion` `multigres.com/v1alpha1`. You write a [MultigresCluster](#multigrescluster) and
 [MultigresBackups](#multigresbackup). The operator creates the other kinds, unless you
-[manage them yourself](managed.md).
+[manage them yourself](managed.md); `kubectl explain` describes their fields.
 
-A block that occurs in several places is described once, under its shortest path. Required fields are bold.
-[admission.md](admission.md) has the rules that go beyond types and bounds. `kubectl explain` shows the same
-descriptions, and also those of Kubernetes' own types.
+A block or a field that occurs in several places is described once. Required fields are bold.
+[admission.md](admission.md) has the rules that go beyond types and bounds.
 ";
 
 /// Fields with a type of Kubernetes, which is not expanded.
@@ -52,20 +51,20 @@ impl<'a> Reference<'a> {
             let path = if name == "MultigresCluster" { part.to_owned() } else { format!("{name}.{part}") };
             self.pending.push_back((&schema["properties"][part], path));
             while let Some((block, path)) = self.pending.pop_front() {
-                self.add_section(block, &path, !Kind::WRITTEN.contains(&kind));
+                self.add_section(block, &path);
             }
         }
     }
 
-    /// Writes the table of a block. If it is `brief`, fields that have a row elsewhere are only linked.
-    fn add_section(&mut self, block: &'a Value, path: &str, brief: bool) {
+    /// Writes the table of a block. Fields that have a row elsewhere are only linked.
+    fn add_section(&mut self, block: &'a Value, path: &str) {
         write!(self.text, "\n### `{path}`\n\n| field | type | description |\n|---|---|---|\n").unwrap();
         let mut repeated = Vec::new();
         for (name, field) in block["properties"].as_object().unwrap() {
             let is_required =
                 block["required"].as_array().is_some_and(|all| all.iter().any(|one| one == name));
             let label = if is_required { format!("**`{name}`**") } else { format!("`{name}`") };
-            let earlier = self.rows.iter().find(|row| brief && row.0 == name && row.1 == field);
+            let earlier = self.rows.iter().find(|row| row.0 == name && row.1 == field);
             if let Some((_, _, heading)) = earlier {
                 repeated.push(format!("[{label}](#{})", anchor(heading)));
                 continue;
@@ -129,7 +128,8 @@ fn description(schema: &Value) -> String {
 /// With `UPDATE=1`, the test writes the file before it compares it.
 #[test]
 fn the_reference_is_up_to_date() {
-    let crds = Kind::ALL.map(|kind| (kind, serde_json::to_value(schema::crd(kind).unwrap()).unwrap()));
+    let crds = [Kind::Cluster, Kind::Backup]
+        .map(|kind| (kind, serde_json::to_value(schema::crd(kind).unwrap()).unwrap()));
     let mut reference = Reference { text: INTRODUCTION.to_owned(), ..Reference::default() };
     for (kind, crd) in &crds {
         reference.add_kind(*kind, crd);
