@@ -1,6 +1,6 @@
-//! The page that lists workarounds. The test of links checks the files that it names.
+//! The size of the manual, and its list of workarounds. The test of links checks the files that the list names.
 
-use super::markdown::{files, read};
+use super::markdown::{files, pages, read};
 
 #[test]
 fn each_workaround_names_tests_that_exist() {
@@ -18,4 +18,13 @@ fn each_workaround_names_tests_that_exist() {
         }
     }
     assert!(checked > 20 && missing.is_empty(), "of {checked} tests, these do not exist: {missing:?}");
+}
+
+#[test]
+fn all_pages_together_are_a_short_manual() {
+    let words: usize = pages().into_iter().map(|page| read(page).split_whitespace().count()).sum();
+    assert!(
+        words <= 70_000,
+        "the pages have {words} words: cut what stands twice, or what the code says better"
+    );
 }
