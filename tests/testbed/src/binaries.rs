@@ -91,6 +91,26 @@ const KUBERNETES_SERVER: &str = "kubernetes-server=1.34.3";
 const KUBERNETES_NODE: &str = "kubernetes-node=1.34.3";
 const KUBERNETES_CLIENT: &str = "kubernetes-client=1.34.3";
 
+/// The version of the servers of Kubernetes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kubernetes {
+    Oldest,
+    Usual,
+    Newest,
+}
+
+impl Kubernetes {
+    /// The version that the variable `KUBERNETES` names.
+    pub fn chosen() -> anyhow::Result<Self> {
+        match std::env::var("KUBERNETES").unwrap_or_default().as_str() {
+            "" => Ok(Self::Usual),
+            "newest" => Ok(Self::Newest),
+            "oldest" => Ok(Self::Oldest),
+            other => anyhow::bail!("KUBERNETES is {other:?}; use oldest or newest"),
+        }
+    }
+}
+
 /// The oldest Kubernetes that the operator supports. Only conda-forge has it.
 const OLDEST_KUBERNETES: &str = "1.30.3";
 
@@ -226,15 +246,16 @@ impl Tool {
             return Ok(supplied);
         }
         let is_server = self.module.name == KUBERNETES_MODULE.name && self.name != KUBECTL.name;
-        match std::env::var("KUBERNETES").ok().filter(|_| is_server).as_deref() {
-            None | Some("") => self.pinned(),
-            Some("newest") => Self { module: &NEWEST_KUBERNETES_MODULE, packaged: None, ..*self }.pinned(),
-            Some("oldest") => {
+        match if is_server { Kubernetes::chosen()? } else { Kubernetes::Usual } {
+            Kubernetes::Usual => self.pinned(),
+            Kubernetes::Newest => {
+                Self { module: &NEWEST_KUBERNETES_MODULE, packaged: None, ..*self }.pinned()
+            }
+            Kubernetes::Oldest => {
                 let (package, _) = self.packaged.and_then(|it| it.split_once('=')).unwrap_or_default();
                 conda::program(&format!("{package}={OLDEST_KUBERNETES}"), self.name)
                     .context("the oldest Kubernetes comes from conda-forge: install micromamba")
             }
-            Some(other) => anyhow::bail!("KUBERNETES is {other:?}; use oldest or newest"),
         }
     }
 

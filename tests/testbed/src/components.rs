@@ -10,7 +10,7 @@ use std::process::Command;
 
 use serde_json::json;
 
-use crate::binaries::{ETCD, KUBE_APISERVER, KUBE_CONTROLLER_MANAGER, KUBE_SCHEDULER, Tool};
+use crate::binaries::{ETCD, KUBE_APISERVER, KUBE_CONTROLLER_MANAGER, KUBE_SCHEDULER, Kubernetes, Tool};
 use crate::kubeconfig::{Cluster, write_private};
 use crate::pki::{Authority, ServiceAccountKeys};
 use crate::state::State;
@@ -123,6 +123,14 @@ pub fn apiserver(state: &State, address: IpAddr, port: u16) -> anyhow::Result<Co
     if address.is_loopback() {
         command.args([&format!("--bind-address={address}"), "--endpoint-reconciler-type=none"]);
     }
+    // With MutatingAdmissionPolicy, tests can imitate mutating webhooks without a server. Kubernetes 1.30 lacks both
+    // features, and 1.36 enables them by default.
+    if Kubernetes::chosen()? == Kubernetes::Usual {
+        command.args([
+            "--feature-gates=MutatingAdmissionPolicy=true,StrictIPCIDRValidation=true",
+            "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
+        ]);
+    }
     let services = if address.is_ipv6() { SERVICES_V6 } else { SERVICES };
     command.args([
         &format!("--etcd-servers={ETCD_SOCKET}"),
@@ -147,10 +155,6 @@ pub fn apiserver(state: &State, address: IpAddr, port: u16) -> anyhow::Result<Co
         "--allow-privileged=true",
         // As on OpenShift.
         "--enable-admission-plugins=OwnerReferencesPermissionEnforcement",
-        // With MutatingAdmissionPolicy, tests can imitate mutating webhooks without a server. Kubernetes 1.36
-        // enables StrictIPCIDRValidation by default.
-        "--feature-gates=MutatingAdmissionPolicy=true,StrictIPCIDRValidation=true",
-        "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
         "--audit-policy-file=config/audit-policy.json",
         "--audit-log-path=logs/audit.log",
         // In MiB. The log is read by offset, so it must not be rotated.

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::host::Host;
 use super::{ADDRESS, REGISTRY};
-use crate::binaries::{COREDNS, KUBE_PROXY, KUBECTL, KUBELET};
+use crate::binaries::{COREDNS, KUBE_PROXY, KUBECTL, KUBELET, Kubernetes};
 use crate::cgroups::Memory;
 use crate::components::{ALL_RIGHTS, User, command};
 use crate::control_plane::ControlPlane;
@@ -188,6 +188,7 @@ pub fn kube_proxy(state: &State, host: &Host) -> anyhow::Result<Command> {
                 "tcpCloseWaitTimeout": "0s",
                 "tcpEstablishedTimeout": "0s",
             },
+            "featureGates": (Kubernetes::chosen()? == Kubernetes::Oldest).then(|| json!({ "NFTablesProxyMode": true })),
             "hostnameOverride": host.name,
             "mode": "nftables",
             "nftables": { "minSyncPeriod": "100ms" },
