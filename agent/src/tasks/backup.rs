@@ -7,7 +7,7 @@ use multigres_agent::info::Info;
 use multigres_agent::reports::Progress;
 use walkdir::WalkDir;
 
-use super::stored;
+use super::{restartpoints, stored};
 use crate::paths::DATA;
 use crate::repository::{Repository, code_of, fetch, new_label, succeeded};
 use crate::system::files::Files;
@@ -74,6 +74,8 @@ fn copy(repository: &Repository, directory: &Path, job: &str, options: &[String]
     log.put("")?;
     let mut backup = repository.command(&OPTIONS);
     backup.arg(format!("--annotation=job_id={job}")).args(options).arg("backup");
+    let place = directory.to_owned();
+    let _requests = restartpoints::request_until(move || progress(&place).is_some_and(|it| it.bytes > 0));
     let code = backup.stdout(log.appender()?).stderr(errors.try_clone()?).passing(None)?;
     let ended = succeeded(Ended { code, output: log.tail(1 << 16)?.into_bytes(), errors: content(errors)? })?;
     new_label(&ended.text()).context("pgBackRest names no backup")

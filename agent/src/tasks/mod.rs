@@ -4,6 +4,7 @@ mod archive;
 mod backup;
 pub mod places;
 mod reread;
+mod restartpoints;
 mod stored;
 mod survey;
 

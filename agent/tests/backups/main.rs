@@ -53,6 +53,11 @@ mod postgresql {
     }
 
     #[test]
+    fn a_backup_on_a_standby_awaits_no_timed_restartpoint() {
+        check("backups/restartpoint.sh");
+    }
+
+    #[test]
     fn restored_data_becomes_that_of_a_new_shard() {
         check("backups/adoption.sh");
     }
