@@ -111,7 +111,8 @@ fn check_name(path: &Path<'_>, written: &Written<'_>, report: &mut Reporter<'_>)
             }
             (None, Some(_), _) => {
                 let end = |name: &'_ str| name.split_once('.').map(|(_, end)| end.to_owned());
-                let known = server.names().filter(|known| end(known) == end(name));
+                let plain = name.replace('.', "_");
+                let known = server.names().filter(|known| end(known) == end(name) || *known == plain);
                 let Some(hint) = suggestion(name, known) else { return };
                 return report.warn_of(&path.into(), format!("{} has no effect; {hint}", quote(name)));
             }
