@@ -129,8 +129,7 @@ async fn a_plan_lists_changes_without_making_them() {
     let larger = SMALL.replace("replicas: 2", "replicas: 3");
     let result = person.run(&["plan", "-f", person.file("larger.yaml", &larger)]);
     assert_eq!(result.code, Some(1), "{result:?}");
-    for part in ["pools[0].replica.replicas: 2 → 3", "consequences:", "app/0-inf a-replica: 2 → 3 instances"]
-    {
+    for part in ["pools[0].replica.replicas: 2 → 3", "consequences:", "app a-replica: 2 → 3 instances"] {
         assert!(result.out.contains(part), "{part:?} is not in {}", result.out);
     }
 
@@ -174,10 +173,7 @@ async fn a_cluster_can_be_paused_resumed_and_restarted() {
     assert!(person.must(&["resume", "small"]).contains("is not paused"));
 
     let output = person.must(&["restart", "small"]);
-    assert!(
-        output.contains("app/0-inf: 3 pods restart one at a time, primary last (restartedAt)"),
-        "{output}"
-    );
+    assert!(output.contains("app: 3 pods restart one at a time, primary last (restartedAt)"), "{output}");
     let time = namespace.get("multigrescluster", "small").await.unwrap()["spec"]["restartedAt"].clone();
     assert!(time.is_string(), "{time}");
 }

@@ -111,7 +111,7 @@ async fn a_restore_gets_other_requests_only_until_a_node_runs_it() {
     let installation = Installation::start(options).await.unwrap();
     let namespace = installation.namespace("restore-too-large").await;
     for (cpu, expected, is_scheduled) in
-        [("900", "900", false), ("100m", "100m", true), ("200m", "100m", true)]
+        [("900k", "900k", false), ("100m", "100m", true), ("200m", "100m", true)]
     {
         let bucket = json!({"s3": {"bucket": "former", "region": "eu-west-1"}});
         let database = json!({
