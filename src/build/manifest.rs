@@ -81,11 +81,6 @@ impl Manifest {
         Some(replicas.and_then(|replicas| i32::try_from(replicas).ok()).unwrap_or(1))
     }
 
-    /// Sets the number of replicas of a workload.
-    pub fn set_replicas(&mut self, replicas: i32) {
-        self.body_mut()["spec"]["replicas"] = replicas.into();
-    }
-
     /// Raises the storage request of a claim, unless it is larger.
     pub fn request_at_least(&mut self, size: &Quantity) {
         if self.storage_request().and_then(quantity::parse) < size.value() {
@@ -246,7 +241,7 @@ mod tests {
         let mut set = set();
         assert_eq!(set.replicas(), Some(1));
         for replicas in [0, 3] {
-            set.set_replicas(replicas);
+            set.body_mut()["spec"]["replicas"] = replicas.into();
             assert_eq!(set.replicas(), Some(replicas));
         }
         assert_eq!(Manifest::new(&Service::default()).replicas(), None);

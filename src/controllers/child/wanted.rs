@@ -33,22 +33,12 @@ impl Wanted {
         self
     }
 
-    /// Leaves out whatever would add a pod or a volume. Pods that exist are still updated and replaced.
+    /// Holds each object that would add a pod or a volume.
     pub fn hold_new_pods(&mut self, existing: impl Fn(&ObjectKey) -> Option<Observed>) {
-        self.manifests.retain_mut(|manifest| {
-            if !adds_pods(manifest) {
-                return true;
-            }
-            let Some(present) = present(manifest, &existing) else {
-                // The cache may not show it yet.
-                self.kept.push(manifest.key());
-                return false;
-            };
-            if manifest.replicas().is_some_and(|replicas| replicas > present) {
-                manifest.set_replicas(present);
-            }
-            true
-        });
+        let grows = |it: &mut Manifest| {
+            adds_pods(it) && present(it, &existing).is_none_or(|present| it.replicas() > Some(present))
+        };
+        self.kept.extend(self.manifests.extract_if(.., grows).map(|manifest| manifest.key()));
     }
 }
 
@@ -99,7 +89,7 @@ mod tests {
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let manifests = shard.build(&Environment::default());
-        for (existing, expected) in [(None, &[][..]), (Some(0), &[0; 4]), (Some(2), &[1; 4])] {
+        for (existing, expected) in [(None, &[][..]), (Some(0), &[]), (Some(1), &[1; 4]), (Some(2), &[1; 4])] {
             let mut wanted = Wanted::all(&manifests);
             let set = |replicas| json!({"kind": "StatefulSet", "spec": {"replicas": replicas}});
             wanted.hold_new_pods(|_| existing.map(|replicas: i32| Observed::project(&set(replicas))));
