@@ -6,7 +6,7 @@
 //!
 //! To remove a type, let it contain a `String`, a `BTreeMap` or a `Vec`, and drop `compact_str`, `litemap` or
 //! `smallvec`. Nothing else changes, because these crates occur only in private fields. To
-//! remove `CommonPrefix`, which `names.rs` uses, let its method return a new `String`.
+//! remove `CommonPrefix`, which `names` uses, let its method return a new `String`.
 
 use std::fmt::{self, Display, Write};
 use std::ops::Deref;

@@ -317,7 +317,6 @@ async fn archive_source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) {
         |source: &Arc<MultiShard>| source.status.as_ref().is_some_and(|it| it.serving_writes == Truth::True);
     if let Some(source) = source_shard(shard, cx, from).filter(serves)
         && from.repository.is_none()
-        && !cx.components.is_absent()
         && let Ok(global) = crate::controllers::child::topology::of_shard(&source, cx).await
         && let Err(error) = global.archive_now(&source.spec, false).await
     {
@@ -370,10 +369,9 @@ fn source(shard: &MultiShard, cx: &Context, from: &RestoreFrom) -> Option<Reposi
         .any(|(key, _)| names::is_backup_claim(&key.name) && key.name != claim);
     let exists = cx.objects.get(&ObjectKey::new("PersistentVolumeClaim", namespace, &claim)).is_some();
     // The same holds for data versions.
-    let later = format!("{}.v", names.shard);
     let is_later = |_: &ObjectKey, seen: &Observed| {
         seen.has_label(labels::DATABASE, names.database)
-            && seen.labels.get(labels::SHARD).is_some_and(|it| it.starts_with(&later))
+            && seen.labels.get(labels::SHARD).is_some_and(|label| names::Shard::version_in(label) > 1)
     };
     let is_open =
         from.data_version.is_none() && !cx.objects.of_cluster(namespace, names.cluster, is_later).is_empty();

@@ -59,7 +59,7 @@ pub fn of_another(cluster: &MultigresCluster, cx: &Context, database: &DatabaseT
             && !(claim.deleting || claim.has_label(labels::ASIDE, "true"))
     };
     let version = |(_, claim): &(ObjectKey, Observed)| {
-        claim.labels.get(labels::SHARD).and_then(|it| it.rsplit_once(".v")?.1.parse().ok()).unwrap_or(1)
+        claim.labels.get(labels::SHARD).map_or(1, |label| multigres_crds::names::Shard::version_in(label))
     };
     let claims = cx.objects.of_cluster(cluster.namespace_str(), &cluster.name_any(), has_served);
     let is_wanted = claims.iter().any(|claim| version(claim) == database.spec.version());
