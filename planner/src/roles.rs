@@ -30,6 +30,8 @@ pub struct Roles {
     pub serving_writes: Truth,
     /// True if the shard has data. False only if no pooler was ever registered, so that nothing has run.
     pub initialized: Truth,
+    /// True if the newest rule has no cohort, as in new or restored data. An orchestrator must then appoint the first primary.
+    pub is_blank: bool,
     /// The registered poolers, by pod.
     pub members: BTreeMap<String, PoolerState>,
     /// Registrations whose pod now has another one, because its pool has become `readOnly` or the reverse.

@@ -1,6 +1,7 @@
 //! Talks to etcd. This file is the client, with the few operations that the records of Multigres need.
 
 pub mod desired;
+mod initialization;
 mod lookup;
 pub mod merge;
 mod readers;

@@ -351,6 +351,28 @@ async fn nothing_is_called_or_known_unless_the_topology_is_online() -> anyhow::R
 }
 
 #[tokio::test]
+async fn the_claim_to_initialize_a_shard_is_emptied_and_freed() -> anyhow::Result<()> {
+    let server = Server::start_with(None, &[]).await?;
+    let (access, etcd, shard) = (server.access(), server.etcd(), shard());
+    let key = format!("{ROOT}/databases/postgres/default/0-inf/ShardInitClaim");
+    for claim in [Some(b"of an orchestrator".to_vec()), None] {
+        if let Some(claim) = claim {
+            server.put(&key, claim.clone()).await;
+            access.allow_initialization(&shard).await?;
+            assert_eq!(server.value(&key).await, claim);
+        }
+        access.forbid_initialization(&shard).await?;
+        let emptied = etcd.get(&key).await?.unwrap();
+        assert!(emptied.value.is_empty());
+        access.forbid_initialization(&shard).await?;
+        assert_eq!(etcd.get(&key).await?, Some(emptied));
+        access.allow_initialization(&shard).await?;
+        assert_eq!(etcd.get(&key).await?, None);
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn calls_to_an_unreachable_topology_time_out() -> anyhow::Result<()> {
     let (_listener, silent) = silent();
     for address in [nobody(), silent, format!("{},{}", nobody(), nobody())] {

@@ -283,6 +283,14 @@ impl ShardState {
                 || self.pod_names().iter().filter(|name| !self.roles.is_reader(name)).any(is_awaited))
     }
 
+    /// True if the data is blank, and no voter that cannot tell its rule may know better.
+    pub fn awaits_initialization(&self) -> bool {
+        let has_told = |pod: &Pod| {
+            self.roles.members.get(&pod.name).is_none_or(|member| member.is_reader || member.role.is_some())
+        };
+        self.roles.is_blank && self.roles.has_all_records() && self.pods.iter().all(has_told)
+    }
+
     /// True if a pod waits for a node that seems to be down. It may do so for good, so no repair of another waits for it.
     pub(super) fn is_stuck(&self, name: &str) -> bool {
         self.pods.iter().any(|pod| pod.name == name && pod.is_overdue)

@@ -73,6 +73,7 @@ pub fn roles(
         promised: poolers.iter().filter_map(ObservedPooler::promised).max(),
         serving_writes,
         initialized: initialized(poolers, &unseen),
+        is_blank: newest_rule(poolers).is_some_and(|rule| rule.cohort_members.is_empty()),
         members: states(poolers, leader),
         former: poolers.iter().filter(is_former).map(|observed| observed.id().into()).collect(),
         unseen,

@@ -30,6 +30,12 @@ pub fn database_key(root: &str, database: &str) -> String {
     format!("{root}/databases/{database}/Database")
 }
 
+/// Key of the record that names the orchestrator which may initialize a shard.
+pub fn initialization_key(root: &str, spec: &MultiShardSpec) -> String {
+    let shard = spec.in_multigres();
+    format!("{root}/databases/{}/{}/{}/ShardInitClaim", shard.database, shard.table_group, shard.shard)
+}
+
 /// Key of a pooler's record.
 pub fn pooler_key(cell_root: &str, id: &Id) -> String {
     format!("{cell_root}/poolers/multipooler-{}-{}/Pooler", id.cell, id.name)

@@ -142,7 +142,10 @@ impl Access {
     pub async fn remove_database(&self, shard: &MultiShardSpec) -> Result<(), Error> {
         let Some(record) = Record::of_database(self, shard) else { return Ok(()) };
         readers::remove(self, shard).await?;
-        record.remove(self).await
+        match self.allow_initialization(shard).await {
+            Ok(()) | Err(Error::Foreign { .. }) => record.remove(self).await,
+            failed => failed,
+        }
     }
 
     /// The tenant's databases that have a pooler registered in a topology root.

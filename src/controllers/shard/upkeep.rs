@@ -14,7 +14,7 @@ use super::restore::{RestoreReport, rehearsal};
 use super::volumes::growth::{self, Growth};
 use super::{Context, import};
 use crate::build::Manifest;
-use crate::controllers::child::{Pass, closed, lost_volumes, volumes};
+use crate::controllers::child::{Pass, closed, lost_volumes, topology, volumes};
 use crate::controllers::lost_topology::register_poolers;
 use crate::status::Trouble;
 
@@ -56,6 +56,9 @@ pub async fn of_database(
     reserve::keep_free(shard, cx, state).await;
     act::deregister(shard, cx, seen, &decision.departures).await;
     pass.result.troubles.extend(register_poolers(shard, cx, &decision.unregistered).await.err());
+    if let Err(trouble) = guard_initialization(shard, cx, state).await {
+        tracing::warn!(trouble.message, "the claim to initialize the shard was not checked");
+    }
     let refuses_logins = cx.memory.with(shard, |known| {
         known.inspection.is_taken_over()
             || state.roles.primary.as_ref().is_some_and(|pod| known.inspection.has_other_order(pod))
@@ -95,6 +98,20 @@ pub async fn of_database(
         known_data,
         versions,
     }
+}
+
+/// Lets the orchestrators initialize a shard only while its data is blank.
+async fn guard_initialization(shard: &MultiShard, cx: &Context, state: &ShardState) -> Result<(), Trouble> {
+    let is_allowed = state.awaits_initialization();
+    if state.is_paused || !(is_allowed || state.roles.is_led()) {
+        return Ok(());
+    }
+    let global = topology::of_shard(shard, cx).await?;
+    topology::written(if is_allowed {
+        global.allow_initialization(&shard.spec).await
+    } else {
+        global.forbid_initialization(&shard.spec).await
+    })
 }
 
 /// True if the shard ever had data, whatever is observed later. False only if no instance has ever run and no volume

@@ -274,6 +274,23 @@ fn only_pods_that_serve_and_stay_are_registered_again() {
 }
 
 #[test]
+fn a_blank_shard_is_initialized_only_if_no_voter_may_know_better() {
+    let cases: [(Change, bool); 5] = [
+        (|_| (), true),
+        (|shard| drop(shard.roles.members.remove("a-0")), true),
+        (|shard| shard.roles.members.get_mut("a-0").unwrap().role = None, false),
+        (|shard| shard.roles.unseen.push("cell a".to_owned()), false),
+        (|shard| shard.roles.is_blank = false, false),
+    ];
+    for (number, (change, expected)) in cases.into_iter().enumerate() {
+        let mut shard = shard();
+        shard.roles.is_blank = true;
+        change(&mut shard);
+        assert_eq!(shard.awaits_initialization(), expected, "{number}");
+    }
+}
+
+#[test]
 fn a_voter_that_has_returned_counts_once_the_cohort_is_steady() {
     let mut new_shard =
         Passes::new(shard(), |shard| shard.pods.iter_mut().for_each(|pod| pod.ready_for = Duration::ZERO));

@@ -228,6 +228,24 @@ fn a_shard_has_data_if_any_instance_has_some() {
 }
 
 #[test]
+fn a_shard_is_blank_only_if_its_newest_rule_has_no_cohort() {
+    let blank = |name| {
+        let mut pooler = says(name, "a", 0, 1);
+        let consensus = pooler.answer.as_mut().unwrap().consensus_status.as_mut().unwrap();
+        consensus.current_position.as_mut().unwrap().rule.as_mut().unwrap().cohort_members.clear();
+        pooler
+    };
+    for (poolers, expected) in [
+        (vec![], false),
+        (vec![silent("b", PoolerType::Replica)], false),
+        (vec![blank("b"), says("c", "a", 1, 0)], false),
+        (vec![blank("b"), silent("c", PoolerType::Replica)], true),
+    ] {
+        assert_eq!(roles(&poolers, [], AtLeast2).is_blank, expected);
+    }
+}
+
+#[test]
 fn a_primary_serves_writes_if_a_standby_acknowledges_them() {
     let stopped = |name| with_status(says(name, "a", 3, 1), |status| status.replication_status = None);
     let (primary, follows) = (|| says("a", "a", 3, 1), |name| says(name, "a", 3, 1));
