@@ -76,7 +76,7 @@ mod volumes;
 mod ways;
 mod window_slips;
 
-pub use self::parameters::is_reloadable;
+pub use self::parameters::{is_later, is_reloadable};
 use multigres_crds::v1alpha1::MultigresClusterSpec;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use anyhow::{Context, ensure};
 use kube::ResourceExt;
+use multigres_webhooks::rules::is_later;
 use parking_lot::Mutex;
 
 use super::direct::{login, owner};
@@ -200,14 +201,16 @@ async fn every_instance_has_them(cluster: &Cluster) -> anyhow::Result<()> {
 /// Compares the parameters of the server with the file that admission uses. `UPDATE=1` writes the file.
 pub async fn knows_what_is_committed(cluster: &Cluster) -> anyhow::Result<()> {
     let pod = cluster.see().await?.standby().context("there is a standby")?;
-    let version =
-        cluster.local_sql(&pod, "copy (select current_setting('server_version_num')::int / 10000) to stdout");
-    let major = version.await?.trim().to_owned();
+    let version = cluster.local_sql(&pod, "copy (select current_setting('server_version_num')) to stdout");
+    let version: u32 = version.await?.trim().parse()?;
+    let major = (version / 10000).to_string();
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("webhooks/src/rules/parameters/servers.tsv");
     let (known, committed) = (cluster.local_sql(&pod, KNOWN).await?, fs::read_to_string(&path)?);
     let mut rows: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (line, majors) in committed.lines().filter_map(|row| row.rsplit_once('\t')) {
-        rows.insert(line, majors.split(' ').filter(|other| *other != major).collect());
+        let stays =
+            line.split_once('\t').is_some_and(|(name, _)| is_later(name, version / 10000, version % 10000));
+        rows.insert(line, majors.split(' ').filter(|other| stays || *other != major).collect());
     }
     for line in known.lines() {
         rows.entry(line).or_default().insert(&major);

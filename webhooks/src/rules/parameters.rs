@@ -18,8 +18,8 @@ use crate::engine::rule::rule;
 use crate::report::{Reason, quote};
 use crate::rules::text::suggestion;
 pub(crate) use files::P07;
-pub use server::is_reloadable;
 pub(super) use server::{Server, warm};
+pub use server::{is_later, is_reloadable};
 
 /// Path of the parameters of all databases.
 pub(super) const SHARED: Path<'static> = Path::new("spec.databases.postgresql.parameters");

@@ -12,7 +12,11 @@ use super::value::Parameter;
 use crate::lazy::Lazy;
 
 /// Parameters that a minor version has added, with the major and the minor version.
-const LATER: [(&str, u32, u32); 9] = [
+const LATER: [(&str, u32, u32); 13] = [
+    ("composite_type_mismatch", 15, 20),
+    ("composite_type_mismatch", 16, 16),
+    ("composite_type_mismatch", 17, 12),
+    ("composite_type_mismatch", 18, 7),
     ("file_extend_method", 16, 12),
     ("file_extend_method", 17, 8),
     ("file_extend_method", 18, 2),
@@ -40,6 +44,11 @@ pub(crate) fn warm() {
 pub fn is_reloadable(name: &str) -> bool {
     let mut known = SERVERS.iter().filter_map(|server| server.parameter(name)).peekable();
     known.peek().is_some() && known.all(|parameter| !parameter.needs_restart)
+}
+
+/// True if a parameter was added to a major version only after this minor version.
+pub fn is_later(name: &str, major: u32, minor: u32) -> bool {
+    Server::of(Some(major)).first_minor(name) > Some(minor)
 }
 
 /// A server of one major version.
