@@ -1,5 +1,7 @@
 //! Files of the repository are overwritten after they were verified.
 
+use std::time::Duration;
+
 use anyhow::{Context, ensure};
 use serde_json::json;
 
@@ -10,17 +12,27 @@ use super::restore::archive;
 use crate::bench::Bench;
 use crate::cluster::{Cluster, Seen};
 
-/// Overwrites 64 bytes of the largest file with a pattern, and takes a backup. Returns the status once the operator's own has followed.
+/// More readings than two rounds through the backups of this scenario take.
+const SHARES: u8 = 8;
+
+/// Overwrites 64 bytes of the largest file with a pattern, and takes backups. Returns the status once the operator's own has followed.
 async fn damage(cluster: &Cluster, pattern: &str, backup: &str) -> anyhow::Result<Seen> {
     let overwrite = format!(
         r#"f=$(ls -S {pattern} | head -n 1); dd if=/dev/urandom of="$f" bs=1 seek=200 count=64 conv=notrunc status=none; echo "$f""#
     );
     let file = cluster.shell_beside_postgres(&primary(cluster).await?, &overwrite).await?;
     let count = cluster.see().await?.backups().count;
-    completed(cluster, &request(cluster, backup, json!({"type": "incremental"})).await?).await?;
     let is_named = |seen: &Seen| {
         seen.shard_status().damage.is_some_and(|it| it.files.iter().any(|name| file.contains(name)))
     };
+    // Each backup starts a reading, whose share of the files may end before this one.
+    for share in 1..=SHARES {
+        let record = request(cluster, &format!("{backup}-{share}"), json!({"type": "incremental"})).await?;
+        completed(cluster, &record).await?;
+        if cluster.within(Duration::from_secs(25), "the share is read", is_named).await.is_ok() {
+            break;
+        }
+    }
     let seen = cluster.until("the status names the file", is_named).await?;
     cluster.report.note(&format!("{count} backups before; {:?}", seen.condition("BackedUp")));
     let after = seen.shard_status().damage.context("no damage")?.after_backup;
