@@ -228,3 +228,38 @@ async fn a_password_of_the_superuser_that_was_set_by_hand_is_reverted() {
     let stored = server.get("multishards", NAMESPACE, &shard.names().name()).unwrap();
     assert_eq!(stored["status"]["passwordVersion"], Value::Null, "pods would be replaced");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_status_names_what_the_secret_of_a_role_lacks() {
+    let (server, primaries) = (Server::default(), Primaries::default());
+    let shard = apply(&server, &["default"]).remove(0).spec;
+    let stored = || server.get("multishards", NAMESPACE, &shard.names().name()).unwrap();
+    let mut edited = stored();
+    edited["spec"]["databaseRecord"]["roles"][0]["passwordSecretRef"] =
+        json!({"name": "mine", "key": "word"});
+    server.create("multishards", edited);
+    let save = |key: &str| {
+        let metadata = json!({"name": "mine", "namespace": NAMESPACE});
+        let data = json!({ key: "c2VjcmV0" });
+        server.create(
+            "secrets",
+            json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}),
+        );
+    };
+    let says = async |problem: &str| {
+        sleep(Duration::from_mins(2)).await;
+        let conditions = stored()["status"]["conditions"].to_string().replace('\\', "");
+        assert!(conditions.contains(&format!(r#"Role "app": Secret mine {problem}"#)), "{conditions}");
+        assert_eq!(primaries.verifier(&shard, ROLE), None);
+    };
+    let engine = Engine::new(&Scope::All, dependencies(server.client(), primaries.clone()));
+    let steps = async {
+        says(r#"does not exist. Create it, with the password in key "word"."#).await;
+        save("other");
+        says(r#"has no password in key "word". Add it."#).await;
+        save("word");
+        sleep(Duration::from_mins(2)).await;
+        assert!(is_verifier_of(&primaries.verifier(&shard, ROLE).unwrap(), "secret"));
+    };
+    run_engine(engine, steps).await;
+}
