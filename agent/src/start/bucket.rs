@@ -3,7 +3,7 @@
 use anyhow::{Result, anyhow, ensure};
 use multigres_agent::facts::Trial;
 
-use crate::paths::{BUCKET_CHECKED, DATA};
+use crate::paths::{BUCKET_CHECKED, CONTROL, DATA};
 use crate::repository::bucket::{Bucket, undeletable, unreadable, unwritable};
 use crate::repository::claim::{Purpose, mark};
 use crate::repository::{Repository, code_of};
@@ -50,8 +50,7 @@ pub fn check() -> Result<()> {
 
 /// True if a repository has the backups of the local data. The marks then tell if it belongs to a copy of that data.
 fn is_own(repository: &Repository) -> Result<bool> {
-    let control = DATA.join("global/pg_control");
-    let system = control.has()?.then(|| std::fs::read(&control)).transpose()?;
+    let system = CONTROL.has()?.then(|| std::fs::read(&*CONTROL)).transpose()?;
     let system = system.and_then(|bytes| bytes.first_chunk().copied()).map(u64::from_ne_bytes);
     Ok(system.is_some() && repository.info()?.db.last().map(|database| database.system_id) == system)
 }

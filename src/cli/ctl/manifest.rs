@@ -7,7 +7,7 @@ use kube::Resource;
 use kube::api::GetParams;
 use kube::core::Request;
 use multigres_crds::defaults::TABLE_GROUP;
-use multigres_crds::resolve::table_groups;
+use multigres_crds::resolve::{is_single, table_groups};
 use multigres_crds::v1alpha1::{
     Container, DatabaseTemplateSpec, MultigresCluster, MultigresClusterSpec, ShortPool,
 };
@@ -91,7 +91,7 @@ fn with_pools(database: &DatabaseTemplateSpec) -> Value {
         patch["pools"] = pools;
     }
     patch["primaryPreference"] = json!(database.preference());
-    if database.policy().is_single() {
+    if is_single(database) {
         patch["durabilityPolicy"] = json!(database.policy());
     }
     patch

@@ -3,7 +3,7 @@
 use multigres_crds::quantity::{Nanos, Quantity};
 use multigres_crds::resolve::{
     backup_limit, backup_schedules, backup_setting, configured_backup_location, gibibytes, has_backup_server,
-    kept_full_backups, suitable_size,
+    is_single, kept_full_backups, suitable_size,
 };
 use multigres_crds::v1alpha1::{BackupRetention, BackupSchedule, VolumeClaimTemplate};
 
@@ -40,7 +40,7 @@ fn backup_volumes(cx: &ClusterContext<'_>, report: &mut Reporter<'_>) {
     }
     let is_on_one = |database: &Database<'_>| {
         let spec = &database.template.spec;
-        has_backup_server(view.spec(), spec) || (has_default(view, database) && !spec.policy().is_single())
+        has_backup_server(view.spec(), spec) || (has_default(view, database) && !is_single(spec))
     };
     if view.databases.iter().any(is_on_one) {
         report.warn("backups are on one volume: its loss costs all earlier times, but no data of the instances; use backup.s3");

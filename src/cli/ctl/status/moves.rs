@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::events::EventReason::{self, FailoverTriggered, HandoverFailed, HandoverStarted, PrimaryChanged};
 
 /// A change of a primary, by the last Event about it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Move {
     pub time: String,
     pub message: String,
