@@ -472,6 +472,8 @@ pub const SCENARIOS: &[Scenario] = &[
     soak!(versions::the_pause_of_an_upgrade_is_measured, "The pause of an upgrade").on(versions::one_node),
     scenario!(tutorial::the_tutorial_leads_to_a_cluster_that_can_be_rebuilt, "The tutorial")
         .on(versions::one_node),
+    scenario!(tutorial::the_tasks_work_as_their_pages_say, "A refresh, an upgrade and a hibernation")
+        .on(versions::one_node),
     scenario!(nodes::the_node_of_the_primary_dies, "A node dies, and all are drained").on(nodes::workers),
     scenario!(nodes::a_dead_node_is_named, "The status names a dead node").on(nodes::workers),
     scenario!(nodes::a_primary_without_its_network_closes, "The primary's node is cut off, and freezes")

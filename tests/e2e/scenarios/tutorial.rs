@@ -1,4 +1,4 @@
-//! The tutorial and the search for a slow query, with the manifests and the commands of their pages.
+//! The tutorial and the everyday tasks, with the manifests and the commands of their pages.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +11,7 @@ use tokio::process::Command;
 use super::disasters::{KEY, NAMESPACE, lose_namespace, prepare, with_bucket};
 use super::versions::{BUCKET, quiet};
 use crate::bench::Bench;
-use crate::cluster::{Cluster, Manifest, patiently};
+use crate::cluster::{Cluster, Manifest, create_namespace, patiently};
 
 const DATABASE: &str = "        instances: 3\n";
 const SLOW: &str = "select pg_sleep(1)";
@@ -113,5 +113,55 @@ pub async fn the_tutorial_leads_to_a_cluster_that_can_be_rebuilt(bench: &mut Ben
     let rows =
         shell(&cluster, &plugin, "kubectl multigres psql demo -- -Atc 'select count(*) from kept'").await?;
     ensure!(rows.trim() == "1", "{rows}");
+    Ok(())
+}
+
+/// The first code within a sentence of a page that has some text.
+fn inline(page: &str, text: &str) -> anyhow::Result<String> {
+    let content = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page))?;
+    let mut code = content.split("```").step_by(2).flat_map(|prose| prose.split('`').skip(1).step_by(2));
+    code.find(|code| code.contains(text)).map(str::to_owned).with_context(|| format!("{page} lacks {text}"))
+}
+
+/// Staging is refreshed, and its source is upgraded and hibernates.
+pub async fn the_tasks_work_as_their_pages_say(bench: &mut Bench) -> anyhow::Result<()> {
+    create_namespace(&bench.node, NAMESPACE).await?;
+    let program = Path::new(env!("CARGO_BIN_EXE_multigres-operator"));
+    let plugin = Plugin::new("multigres", program, bench.node.kubeconfig())?;
+    let readme = block("README.md", "MultigresCluster")?;
+    let with = |lines: &str| {
+        let more = String::from_iter(lines.lines().flat_map(|line| ["        ", line, "\n"]));
+        let manifest = manifest(&readme, &more);
+        Manifest { text: manifest.text.replace("instances: 3", "instances: 1"), ..manifest }
+    };
+    let mut cluster = quiet(bench, with("")).await?;
+    let sql = async |cluster: &Cluster, name: &str, statement: &str| {
+        let command = format!("kubectl multigres psql {name} -- -Atc \"{statement}\"");
+        anyhow::Ok(shell(cluster, &plugin, &command).await?.trim().to_owned())
+    };
+    let wait = |condition: &str, name: &str| {
+        format!("kubectl wait --for=condition={condition} multigrescluster/{name} --timeout=10m")
+    };
+    sql(&cluster, "demo", "create table kept as select 1 as n").await?;
+
+    let source = inline("docs/restore.md", "restoreFrom: {cluster")?;
+    fs::write(plugin.directory().join("copy.yaml"), with(&source).text.replace("name: demo", "name: copy"))?;
+    shell(&cluster, &plugin, &format!("kubectl apply -f copy.yaml\n{}", wait("Ready", "copy"))).await?;
+    sql(&cluster, "demo", "insert into kept values (2)").await?;
+    let refresh = inline("docs/restore.md", "multigres restore CLUSTER")?.replace("CLUSTER", "copy");
+    shell(&cluster, &plugin, &format!("{refresh}\n{}", wait("Ready", "copy"))).await?;
+    ensure!(sql(&cluster, "copy", "select sum(n) from kept").await? == "3", "the copy is not fresh");
+    shell(&cluster, &plugin, "kubectl delete -f copy.yaml").await?;
+
+    let upgrade = block("docs/postgresql-upgrades.md", "dataVersion")?.replace(":18.7", ":18");
+    apply(&mut cluster, &plugin, with(&upgrade)).await?;
+    ensure!(sql(&cluster, "demo", "show server_version").await?.starts_with("18."), "it is not upgraded");
+
+    let asleep = format!("{}  {}", with(&upgrade).text, block("docs/scaling.md", "hibernated")?);
+    fs::write(plugin.directory().join("demo.yaml"), asleep)?;
+    shell(&cluster, &plugin, &format!("kubectl apply -f demo.yaml\n{}", wait("Hibernated", "demo"))).await?;
+    ensure!(cluster.see().await?.pods.is_empty(), "an instance still runs");
+    apply(&mut cluster, &plugin, with(&upgrade)).await?;
+    ensure!(sql(&cluster, "demo", "select sum(n) from kept").await? == "3", "rows are lost");
     Ok(())
 }
