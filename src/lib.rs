@@ -17,6 +17,8 @@ pub mod components;
 pub mod controllers;
 pub mod crd_check;
 pub mod events;
+#[cfg(feature = "fake-nodes")]
+mod fake_nodes;
 pub mod impact;
 pub mod install;
 pub mod leader_election;

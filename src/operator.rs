@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use clap::ValueEnum;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::Client;
@@ -62,9 +61,9 @@ pub struct RunArgs {
     certificates: Lifetimes,
     #[command(flatten)]
     log: LogArgs,
-    /// Client of the topology and the poolers; `absent` is for clusters with fake nodes
-    #[arg(long, value_enum, default_value = "multigres")]
-    topology: TopologyClient,
+    #[cfg(feature = "fake-nodes")]
+    #[command(flatten)]
+    fake_nodes: crate::fake_nodes::Args,
     /// DNS domain of the Kubernetes cluster
     #[arg(long, default_value = CLUSTER_DOMAIN)]
     cluster_domain: String,
@@ -98,23 +97,6 @@ impl Lifetimes {
             authority: self.authority_lifetime.unwrap_or(authority),
             leaf: self.certificate_lifetime.unwrap_or(leaf),
             settle: self.trust_settles.unwrap_or(settle),
-        }
-    }
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum TopologyClient {
-    /// Write the records of cells and databases, and ask the poolers for their roles
-    Multigres,
-    /// Neither write nor ask: roles and writes are unknown
-    Absent,
-}
-
-impl TopologyClient {
-    fn connect(self) -> Components {
-        match self {
-            Self::Multigres => Components::new(Mode::Online),
-            Self::Absent => Components::new(Mode::Absent),
         }
     }
 }
@@ -197,6 +179,9 @@ fn dependencies(
     fence: Fence,
     metrics: &Arc<Metrics>,
 ) -> anyhow::Result<Dependencies> {
+    let components = Components::new(Mode::Online);
+    #[cfg(feature = "fake-nodes")]
+    let components = args.fake_nodes.replacement().unwrap_or(components);
     Ok(Dependencies {
         client: clients.fenced_calls(fence.clone())?,
         watches: watches.clone(),
@@ -212,7 +197,7 @@ fn dependencies(
             agent_image: args.agent_image.clone(),
             ..Environment::default()
         },
-        components: args.topology.connect(),
+        components,
         server_clock: clients.server_clock(),
         metrics: metrics.clone(),
         cluster_index: Arc::new(ClusterIndex::default()),

@@ -17,7 +17,7 @@ pub type LostAt = PerObject<String>;
 
 /// Registers the poolers of these pods.
 pub async fn register_poolers(shard: &MultiShard, cx: &Context, pods: &[String]) -> Result<(), Trouble> {
-    if pods.is_empty() || cx.components.is_absent() {
+    if pods.is_empty() {
         return Ok(());
     }
     // The poolers need the records of their cells, whose loss no watch reports.

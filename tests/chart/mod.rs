@@ -116,7 +116,7 @@ fn same_settings() -> [(Value, ManifestsArgs); 3] {
         "replicas": 3,
         "image": { "registry": "r.example", "repository": "operator", "tag": "v1" },
         "webhook": { "certificateSecret": "tls" },
-        "extraArgs": ["--topology=absent"],
+        "extraArgs": ["--drain=7s"],
     });
     [
         (json!({}), defaults()),
@@ -130,7 +130,7 @@ fn same_settings() -> [(Value, ManifestsArgs); 3] {
                 replicas: Some(3),
                 image: Some("r.example/operator:v1".to_owned()),
                 certificate_secret: Some("tls".to_owned()),
-                arguments: vec!["--topology=absent".to_owned()],
+                arguments: vec!["--drain=7s".to_owned()],
                 ..defaults()
             },
         ),

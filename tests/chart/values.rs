@@ -53,11 +53,7 @@ fn every_value_has_the_same_effect_in_the_chart_and_the_manifests_command() {
             json!(["run", "--log-level=info,multigres_webhooks=debug"]),
         ),
         (json!({ "log": { "format": "json" } }), container("/args"), json!(["run", "--log-format=json"])),
-        (
-            json!({ "extraArgs": ["--topology=absent"] }),
-            container("/args"),
-            json!(["run", "--topology=absent"]),
-        ),
+        (json!({ "extraArgs": ["--drain=7s"] }), container("/args"), json!(["run", "--drain=7s"])),
         (json!({ "extraEnv": [{ "name": "A", "value": "b" }] }), container("/env/2/name"), json!("A")),
         (
             json!({ "crds": { "create": false } }),
@@ -341,7 +337,7 @@ fn errors_about_invalid_values_name_them() {
         (json!({ "image": 1 }), "image"),
         (json!({ "image": { "pullPolicy": "Sometimes" } }), "pullPolicy"),
         (json!({ "log": { "level": "loud" } }), "level"),
-        (json!({ "extraArgs": "--topology=absent" }), "extraArgs"),
+        (json!({ "extraArgs": "--drain=7s" }), "extraArgs"),
         (json!({ "extraArgs": ["--webhook-address=0.0.0.0:1"] }), "extraArgs"),
         (json!({ "extraArgs": ["--namespace", "a"] }), "extraArgs"),
         (json!({ "extraArgs": ["--user=jane"] }), "extraArgs"),

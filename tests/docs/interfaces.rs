@@ -62,7 +62,7 @@ fn add_schema(lines: &mut Lines, name: &str, node: &Value) {
 
 fn add_command(lines: &mut Lines, name: &str, command: &Command) {
     lines.insert(format!("command {name}"));
-    for argument in command.get_arguments() {
+    for argument in command.get_arguments().filter(|argument| !argument.is_hide_set()) {
         let long = argument.get_long().map(|long| format!("--{long}"));
         let mut words = vec![long.unwrap_or_else(|| format!("<{}>", argument.get_id()))];
         words.extend(argument.get_short().map(|short| format!("-{short}")));

@@ -56,6 +56,8 @@ pub(super) fn unregistered(shard: &ShardState) -> Vec<String> {
             && !pod.is_left_behind
             && !shard.is_leaving(pod)
     };
-    let lost = |pod: &&Pod| shard.roles.has_all_records() && !shard.roles.members.contains_key(&pod.name);
+    let roles = &shard.roles;
+    let has_answered = roles.has_all_records() && (roles.has_poolers() || roles.initialized == Truth::False);
+    let lost = |pod: &&Pod| has_answered && !roles.members.contains_key(&pod.name);
     shard.pods.iter().filter(stays).filter(lost).map(|pod| pod.name.clone()).collect()
 }

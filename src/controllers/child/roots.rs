@@ -70,9 +70,6 @@ async fn claim_root<K: Child>(
     root: &TopologyReference,
     marks: bool,
 ) -> Result<(), Trouble> {
-    if cx.components.is_absent() {
-        return Ok(());
-    }
     let access = topology::access(cx, child, root).await?;
     let result = if marks {
         cx.components.records.claim_root(&access)

@@ -90,11 +90,7 @@ pub async fn of(cx: &Context, object: &impl InCluster) -> Result<Tenant, Trouble
     let (namespace, cluster) = (object.namespace_str().to_owned(), object.cluster_name().to_owned());
     let is_standalone = object.is_standalone();
     let pods = NamespacePods { namespace: namespace.clone(), objects: cx.objects.clone() };
-    let kubernetes = if cx.components.is_absent() {
-        String::new()
-    } else {
-        cx.kubernetes.get_or_try_init(|| identity(&cx.client)).await?.clone()
-    };
+    let kubernetes = cx.kubernetes.get_or_try_init(|| identity(&cx.client)).await?.clone();
     Ok(Tenant { namespace, cluster, is_standalone, kubernetes, pods: Arc::new(pods) })
 }
 

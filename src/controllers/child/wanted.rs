@@ -89,7 +89,8 @@ mod tests {
         let cluster = serde_saphyr::from_str(include_str!("../../../tests/samples/two-cells.yaml")).unwrap();
         let shard = multigres_crds::resolve::shards(&cluster).next().unwrap();
         let manifests = shard.build(&Environment::default());
-        for (existing, expected) in [(None, &[][..]), (Some(0), &[]), (Some(1), &[1; 4]), (Some(2), &[1; 4])] {
+        for (existing, expected) in [(None, &[][..]), (Some(0), &[]), (Some(1), &[1; 4]), (Some(2), &[1; 4])]
+        {
             let mut wanted = Wanted::all(&manifests);
             let set = |replicas| json!({"kind": "StatefulSet", "spec": {"replicas": replicas}});
             wanted.hold_new_pods(|_| existing.map(|replicas: i32| Observed::project(&set(replicas))));

@@ -12,10 +12,6 @@ use crate::controllers::runtime::stores::find;
 
 /// Leaves the lead of each database where it is, until the next leading shard is initialized.
 pub fn keep(cx: &Context, shards: &mut [MultiShard]) {
-    // Without a topology client, no shard is ever initialized.
-    if cx.components.is_absent() {
-        return;
-    }
     for database in shards.chunk_by_mut(|one, other| one.spec.database == other.spec.database) {
         if database.len() > 1 {
             keep_in(database, |shard| find(&cx.stores.shards, Some(shard)));

@@ -82,6 +82,6 @@ pub async fn follow(
         bucket_credentials: startup_secrets::bucket_credentials(shard, cx).await,
         steps: long_steps::follow(shard, cx, state),
         password_version: superuser::password_version(shard, cx),
-        awaits_pooler: !(decision.unregistered.is_empty() || cx.components.is_absent()),
+        awaits_pooler: !decision.unregistered.is_empty(),
     }
 }

@@ -77,7 +77,7 @@ pub async fn take_over(shard: &MultiShard, cx: &Context, manifests: &[Manifest],
 
 /// Keeps the clients out of a shard that is about to stop, and archives their last commit. A database that is broken stops too.
 pub async fn close(shard: &MultiShard, cx: &Context) {
-    if cx.components.is_absent() || !shard.is_initialized() {
+    if !shard.is_initialized() {
         return;
     }
     let archived = async {
@@ -119,7 +119,7 @@ pub async fn keep_up(shard: &MultiShard, cx: &Context, roles: &Roles) -> Traces 
         other.spec.standing != Some(Standing::Next)
             || slot(other).map_or_else(cuts_over, |slot| Some(slot) == traces.fence)
     });
-    if spec.paused || roles.serving_writes != Truth::True || cx.components.is_absent() {
+    if spec.paused || roles.serving_writes != Truth::True {
         return traces;
     }
     let waits = |what: &str, cause: Trouble| {

@@ -26,7 +26,7 @@ pub async fn replace(orch: &MultiOrch, cx: &Context) -> Result<(), Trouble> {
     let not_ready = condition(orch.conditions(), READY).filter(|ready| ready.status == "False");
     let has_lasted =
         not_ready.is_some_and(|ready| now.duration_since(ready.last_transition_time.0) >= PATIENCE);
-    if spec.paused || !has_lasted || cx.components.is_absent() {
+    if spec.paused || !has_lasted {
         return Ok(());
     }
     let pods = pods::list(cx, orch.namespace_str(), spec.labels().selector()).await.unwrap_or_default();
